@@ -1,6 +1,7 @@
 //! Starting a transfer, and finding a pending one for the people who may answer it.
 
 use domain::permissions::{AccessLevel, Reason, Rights, authorize_namespace, privileged_user};
+use domain::protection::OwnerChange;
 use domain::repositories::PendingTransfer;
 use domain::{Access, Action, Namespace, Repository, TeamId, Viewer, authorize};
 use frontend_core::AppState;
@@ -39,7 +40,13 @@ pub async fn start(
             return Err(ApiError::new(StatusCode::FORBIDDEN, message));
         }
     }
-    let repositories = &state.forge.repositories;
+    let (repositories, rules) = (&state.forge.repositories, &state.forge.protected_branches);
+    let change = OwnerChange::Transfer(repository, &to.owner);
+    if to.owner.id != repository.owner.id
+        && let Some(message) = rules.refusal(viewer, change).await?
+    {
+        return Err(ApiError::new(StatusCode::FORBIDDEN, message));
+    }
     if is_direct {
         let moved = move_to(state, repository, &to, teams).await?;
         return Ok(Started::Moved(Box::new(moved)));

@@ -110,7 +110,8 @@ impl Forge {
             allow_lists: AllowLists::new(db.clone()),
             leases: Leases::new(db.clone()),
             push_certificates: PushCertificates::new(db.clone()),
-            properties: Properties::new(db.clone()),
+            properties: Properties::new(db.clone())
+                .with_rules(ProtectedBranches(repositories.clone())),
             statuses: Statuses::new(db.clone()),
             protected_branches: ProtectedBranches(repositories.clone()),
             repositories,

@@ -6,6 +6,7 @@ use std::fmt::Debug;
 use async_trait::async_trait;
 use platform_db::DbError;
 
+use crate::accounts::Owner;
 use crate::audit::Event;
 use crate::permissions::{Access, authorize_administration};
 use crate::repositories::Edit;
@@ -40,6 +41,24 @@ pub struct LostRule {
     pub is_of_site: bool,
 }
 
+impl LostRule {
+    fn refusal(&self, holder: &str) -> String {
+        let Self { label, change, .. } = self;
+        format!("the {label} would no longer apply; ask {holder} to {change}")
+    }
+}
+
+/// A change that an owner makes, and that can take repositories out of rulesets.
+#[derive(Clone, Copy, Debug)]
+pub enum OwnerChange<'a> {
+    /// The account gets this name. It concerns the site's rulesets.
+    Rename(&'a Owner, &'a str),
+    /// The repository moves to this owner. It concerns the site's rulesets.
+    Transfer(&'a Repository, &'a Owner),
+    /// The organisation deletes this custom property. It concerns all rulesets that select by it.
+    DeleteProperty(&'a Owner, &'a str),
+}
+
 /// Lets only their holders free a repository from rules. Returns the event that records it, or the reason for a refusal.
 pub(crate) fn authorize_loss(
     viewer: Option<&Viewer>,
@@ -60,10 +79,7 @@ pub(crate) fn authorize_loss(
             ),
         };
         if !is_allowed {
-            let LostRule { label, change, .. } = rule;
-            return Err(format!(
-                "the {label} would no longer apply; ask {holder} to {change}"
-            ));
+            return Err(rule.refusal(holder));
         }
     }
     let labels = Vec::from_iter(lost.iter().map(|rule| rule.label.as_str()));
@@ -101,6 +117,13 @@ pub trait ProtectionSource: Debug + Send + Sync {
         repository: &Repository,
         topics: &[String],
     ) -> Result<Option<Vec<LostRule>>, DbError>;
+
+    /// Returns an active ruleset from which a change could free repositories.
+    async fn lost_by_owner(
+        &self,
+        repositories: &Repositories,
+        change: OwnerChange<'_>,
+    ) -> Result<Option<LostRule>, DbError>;
 }
 
 /// The protected branches of all repositories. Cheap to clone.
@@ -111,6 +134,31 @@ impl ProtectedBranches {
     /// Sets the source for all clones of this service. Only the first call has an effect.
     pub fn set_source(&self, source: impl ProtectionSource + 'static) {
         self.0.protection.get_or_init(|| Box::new(source));
+    }
+
+    /// Returns why the viewer may not rename an account or transfer a repository. Only a site administrator may leave the
+    /// site's rulesets in that way.
+    #[boxed::future]
+    pub async fn refusal(
+        &self,
+        viewer: &Viewer,
+        change: OwnerChange<'_>,
+    ) -> Result<Option<String>, DbError> {
+        if authorize_administration(viewer, Level::Write) == Access::Granted {
+            return Ok(None);
+        }
+        let lost = self.lost_by_owner(change).await?;
+        Ok(lost.map(|rule| rule.refusal("a site administrator")))
+    }
+
+    pub(crate) async fn lost_by_owner(
+        &self,
+        change: OwnerChange<'_>,
+    ) -> Result<Option<LostRule>, DbError> {
+        match self.0.protection.get() {
+            Some(source) => source.lost_by_owner(&self.0, change).await,
+            None => Ok(None),
+        }
     }
 
     /// Returns the protection of each branch, in order. Without a source, none is protected.

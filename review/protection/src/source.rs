@@ -1,7 +1,9 @@
 //! The rules as the core routes see them: in the models of branches, and when a repository is edited.
 
 use async_trait::async_trait;
-use domain::protection::{BranchProtection, LostRule, ProtectionSource};
+use domain::accounts::Owner;
+use domain::properties::{Properties, PropertyValues};
+use domain::protection::{BranchProtection, LostRule, OwnerChange, ProtectionSource};
 use domain::repositories::Edit;
 use domain::{Action, DbError, Repositories, Repository, Unit, Viewer};
 use platform_db::Db;
@@ -101,6 +103,47 @@ impl ProtectionSource for Source {
         let lost = Vec::from_iter(freed.map(|it| lost_rule(it, "change the topics")));
         let depends = rules.all().any(|it| it.conditions.needs_topics());
         Ok(depends.then_some(lost))
+    }
+
+    async fn lost_by_owner(
+        &self,
+        repositories: &Repositories,
+        change: OwnerChange<'_>,
+    ) -> Result<Option<LostRule>, DbError> {
+        let store = self.store(repositories);
+        Ok(match change {
+            OwnerChange::Rename(owner, name) => {
+                let renamed = Owner {
+                    name: name.to_owned(),
+                    ..owner.clone()
+                };
+                let all = store.active_for_owner(owner).await?;
+                let lost = all.iter().find(|it| !it.conditions.matches_owner(&renamed));
+                lost.map(|it| lost_rule(it, "rename the organisation"))
+            }
+            OwnerChange::DeleteProperty(owner, name) => {
+                let all = store.active_for_owner(owner).await?;
+                let lost = all.iter().find(|it| it.conditions.names_property(name));
+                lost.map(|it| lost_rule(it, "delete the property"))
+            }
+            OwnerChange::Transfer(repository, to) => {
+                let mut all = store.applying(repository, Purpose::Enforce).await?;
+                all.retain(|it| it.source == RulesetSource::Site);
+                // A transfer replaces the repository's values with the new owner's defaults.
+                let mut defaults = PropertyValues::default();
+                if all.iter().any(|it| it.conditions.needs_properties()) {
+                    let properties = Properties::new(self.0.clone());
+                    let defined = properties.definitions(to.id).await?.into_iter();
+                    defaults = defined
+                        .filter_map(|it| Some((it.name, it.default_value?)))
+                        .collect();
+                }
+                let lost = all.iter().find(|it| {
+                    !it.conditions.matches_owner(to) || !it.conditions.matches_properties(&defaults)
+                });
+                lost.map(|it| lost_rule(it, "transfer the repository"))
+            }
+        })
     }
 }
 

@@ -5,7 +5,7 @@ mod avatars;
 mod emails;
 mod keys;
 mod model;
-mod rename;
+pub(crate) mod rename;
 mod service_accounts;
 mod settings;
 mod tokens;

@@ -5,6 +5,8 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, State};
 use domain::Viewer;
+use domain::accounts::Owner;
+use domain::protection::OwnerChange;
 use frontend_core::AppState;
 use frontend_core::api::json::Body;
 use frontend_core::api::{ApiError, SiteAdmin, lookup};
@@ -65,13 +67,34 @@ pub(super) struct RenameOrgOption {
 )]
 pub(super) async fn organization(
     State(state): State<Arc<AppState>>,
+    Extension(viewer): Extension<Viewer>,
     org: Org<Owners>,
     Body(body): Body<RenameOrgOption>,
 ) -> Result<StatusCode, ApiError> {
+    check_rulesets(&state, &viewer, &org.owner, &body.new_name).await?;
     state
         .forge
         .accounts
         .rename(&org.owner, &body.new_name)
         .await?;
     Ok(StatusCode::NO_CONTENT)
+}
+
+/// Refuses a name that would take an organisation out of a ruleset of the site.
+pub(crate) async fn check_rulesets(
+    state: &AppState,
+    viewer: &Viewer,
+    organization: &Owner,
+    name: &str,
+) -> Result<(), ApiError> {
+    let change = OwnerChange::Rename(organization, name);
+    match state
+        .forge
+        .protected_branches
+        .refusal(viewer, change)
+        .await?
+    {
+        Some(message) => Err(ApiError::new(StatusCode::FORBIDDEN, message)),
+        None => Ok(()),
+    }
 }

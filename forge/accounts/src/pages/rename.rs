@@ -11,9 +11,10 @@ use frontend_ui::visitor::{CurrentUser, Visitor};
 use maud::{Markup, html};
 use serde::Deserialize;
 
+use crate::api::rename::check_rulesets;
 use crate::pages::account::{self, Refused};
 use crate::pages::avatar_settings::{organization_page, organization_path};
-use crate::pages::fields::{create_error, name_field};
+use crate::pages::fields::{create_error, general_error, name_field};
 use crate::pages::paths::ACCOUNT;
 
 #[derive(Deserialize)]
@@ -53,6 +54,10 @@ pub(super) async fn organization(
 }
 
 async fn rename(visitor: &Visitor, account: &Owner, name: &str) -> Result<(), Errors> {
+    if account.is_organization {
+        let checked = check_rulesets(visitor.state(), &visitor.viewer, account, name);
+        checked.await.map_err(general_error)?;
+    }
     let accounts = &visitor.state().forge.accounts;
     accounts.rename(account, name).await.map_err(create_error)
 }

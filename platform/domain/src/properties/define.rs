@@ -13,6 +13,7 @@ use crate::properties::values::SEPARATOR;
 use crate::properties::{
     Definition, EditableBy, Problem, Properties, PropertyError, PropertyValue, ValueType,
 };
+use crate::protection::OwnerChange;
 
 /// A definition, with the random number that each change of it replaces.
 pub(super) struct Stored {
@@ -119,12 +120,18 @@ impl Properties {
         Ok(definitions)
     }
 
-    /// Deletes a definition and all its values.
+    /// Deletes a definition and all its values, unless an active ruleset selects by it.
     #[boxed::future]
     pub async fn delete(&self, organization: &Owner, name: &str) -> Result<(), PropertyError> {
         let missing = PropertyError::NotFound("custom property");
         if !is_name(name) {
             return Err(missing);
+        }
+        let deletion = OwnerChange::DeleteProperty(organization, name);
+        if let Some(rules) = &self.rules
+            && let Some(rule) = rules.lost_by_owner(deletion).await?
+        {
+            return Err(Problem::SelectedBy(rule.label).of(name));
         }
         let (owner, key) = (organization.id, name.to_ascii_lowercase());
         let definition = "DELETE FROM custom_properties WHERE owner_id = $1 AND name_key = $2";

@@ -66,6 +66,9 @@ pub enum Problem {
     /// A repository has one of these values, which would no longer be allowed.
     #[error("repositories still have one of the removed values ({0}): change those first")]
     InUse(String),
+    /// This ruleset depends on the property.
+    #[error("the {0} selects repositories by it, and must be changed first")]
+    SelectedBy(String),
     /// The owner has no such property.
     #[error("the repository's owner has not defined it")]
     Undefined,

@@ -17,6 +17,8 @@ mod values;
 
 use platform_db::Db;
 
+use crate::protection::ProtectedBranches;
+
 pub use assign::{Assignment, Editor};
 pub use definition::{Definition, EditableBy};
 pub use error::{Problem, PropertyError};
@@ -26,11 +28,18 @@ pub use values::{PropertyValue, PropertyValues, ValueType};
 #[derive(Clone, Debug)]
 pub struct Properties {
     db: Db,
+    rules: Option<ProtectedBranches>,
 }
 
 impl Properties {
     /// Creates the service over a database.
     pub fn new(db: Db) -> Self {
-        Self { db }
+        Self { db, rules: None }
+    }
+
+    /// Keeps the properties by which these rules select from being deleted.
+    pub(crate) fn with_rules(mut self, rules: ProtectedBranches) -> Self {
+        self.rules = Some(rules);
+        self
     }
 }

@@ -146,7 +146,12 @@ impl Check<'_> {
                 let reason = format!(
                     "requires checks that have not passed: {names}; push the commit to another branch, and wait for them"
                 );
-                (!names.is_empty()).then(|| Violation::new("statuses", reason))
+                if !names.is_empty() {
+                    return Ok(Some(Violation::new("statuses", reason)));
+                }
+                // Every earlier commit of the branch has passed too, and must not replace it.
+                let is_forced = !is_new && !is_tag && self.contents().await?.is_forced;
+                is_forced.then(|| Violation::new("force_push", NO_FORCE))
             }
             RulesetRule::RequiredSignatures
             | RulesetRule::RequiredLinearHistory

@@ -1,5 +1,6 @@
 //! The refs and repositories to which a ruleset applies.
 
+use domain::accounts::Owner;
 use domain::properties::PropertyValues;
 use domain::{AccountId, Repository, RepositoryKey};
 use serde::Deserialize;
@@ -259,16 +260,21 @@ impl Conditions {
 
     /// Tests a repository's id and owner, and `name` as its name.
     pub(crate) fn matches_repository(&self, repository: &Repository, name: &str) -> bool {
-        let (it, owner) = (&self.given, &repository.owner);
+        let ids = self.given.repository_id.as_ref();
+        self.selection().is_none_or(|it| it.contains(name))
+            && ids.is_none_or(|it| it.repository_ids.contains(&repository.key))
+            && self.matches_owner(&repository.owner)
+    }
+
+    /// Tests the conditions for the owners of repositories.
+    pub(crate) fn matches_owner(&self, owner: &Owner) -> bool {
         let is_owner_named = |names: &Names| match owner.is_organization {
             true => names.selection().contains(&owner.name),
             false => names.include.iter().any(|it| it == USERS),
         };
-        let (ids, owner_ids) = (it.repository_id.as_ref(), it.organization_id.as_ref());
-        self.selection().is_none_or(|it| it.contains(name))
-            && ids.is_none_or(|it| it.repository_ids.contains(&repository.key))
-            && it.organization_name.as_ref().is_none_or(is_owner_named)
-            && owner_ids.is_none_or(|it| it.organization_ids.contains(&owner.id))
+        let ids = self.given.organization_id.as_ref();
+        (self.given.organization_name.as_ref()).is_none_or(is_owner_named)
+            && ids.is_none_or(|it| it.organization_ids.contains(&owner.id))
     }
 
     pub(crate) fn needs_topics(&self) -> bool {
@@ -288,6 +294,12 @@ impl Conditions {
         self.given.repository_property.is_some()
     }
 
+    pub(crate) fn names_property(&self, name: &str) -> bool {
+        let lists = self.given.repository_property.iter();
+        let mut all = lists.flat_map(|it| it.include.iter().chain(&it.exclude));
+        all.any(|it| it.name.eq_ignore_ascii_case(name))
+    }
+
     /// Returns whether every included property has one of its values, and no excluded one does.
     pub(crate) fn matches_properties(&self, values: &PropertyValues) -> bool {
         let holds = |it: &Property| {
@@ -300,7 +312,7 @@ impl Conditions {
     }
 
     /// Describes the refs for a list.
-    pub(super) fn describe_refs(&self, target: Target) -> String {
+    pub(crate) fn describe_refs(&self, target: Target) -> String {
         let join = |list: &[String]| {
             let names = list.iter().map(|it| it.trim_start_matches(target.prefix()));
             Vec::from_iter(names).join(", ")

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
+use domain::accounts::Owner;
 use domain::properties::{Properties, PropertyValues};
 use domain::repositories::Classification;
 use domain::{DbError, Repository, RepositoryKey};
@@ -175,6 +176,18 @@ impl RuleStore {
         Ok(all.pop().unwrap_or_default())
     }
 
+    /// Returns the active rulesets of the site and of an owner that can select the owner's repositories.
+    pub(crate) async fn active_for_owner(
+        &self,
+        owner: &Owner,
+    ) -> Result<Vec<Arc<Ruleset>>, DbError> {
+        let mut all = self
+            .load([0].into(), [0, owner.id.0].into(), Purpose::Enforce)
+            .await?;
+        all.retain(|it| it.conditions.matches_owner(owner));
+        Ok(all)
+    }
+
     /// Returns those of the site and the organisation.
     pub(crate) async fn inherited(
         &self,
@@ -209,7 +222,7 @@ impl RuleStore {
         Ok(all)
     }
 
-    async fn for_branches(
+    pub(crate) async fn for_branches(
         &self,
         repository: &Repository,
         mut rulesets: Vec<Arc<Ruleset>>,

@@ -1,9 +1,11 @@
 //! Tests of protection and commit statuses through git, REST and the pages.
 
+mod escapes;
 mod pages;
 mod push_rules;
 mod pushes;
 mod rules;
+mod ruleset_pages;
 mod rulesets;
 mod statuses;
 mod upgrade;

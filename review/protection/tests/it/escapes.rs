@@ -1,0 +1,76 @@
+//! Changes that would free a branch or a repository from a ruleset.
+
+use domain::Viewer;
+use domain::properties::{Definition, Problem, PropertyError};
+use domain::protection::OwnerChange;
+use platform_testkit::{TestForge, api};
+use serde_json::json;
+
+use super::rulesets::{OF_ACME, OF_SITE, OWN, add, ruleset, start_site};
+use crate::review_protection::push;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn required_checks_keep_a_branch_from_being_rewound() {
+    let (project, _) = start_site(TestForge::builder()).await;
+    let passed = json!({ "context": "ci", "state": "success" });
+    project
+        .send("bob", "POST /statuses/main", passed, 201)
+        .await;
+    project.commit_here(&[("a", "1")]).await;
+    push(&project, "bob", "HEAD:main", "").await;
+    let mut document = ruleset("Checked", &["required_status_checks"]);
+    document["rules"][0]["parameters"] = json!({ "required_status_checks": [{ "context": "ci" }] });
+    add(&project, OWN, document).await;
+    push(&project, "bob", "+HEAD~1:main", "to force-push").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_owner_cannot_rename_transfer_or_delete_its_way_out_of_a_ruleset() {
+    let (project, _) = start_site(TestForge::builder()).await;
+    let (site, forge) = (&project.forge, &project.forge.forge);
+    let app = forge
+        .repositories
+        .find("acme", "app")
+        .await
+        .unwrap()
+        .unwrap();
+    let tier = Definition {
+        name: "tier".to_owned(),
+        ..Definition::default()
+    };
+    forge
+        .properties
+        .define(&app.owner, vec![tier])
+        .await
+        .unwrap();
+    let mut document = ruleset("Gold", &["deletion"]);
+    document["conditions"]["repository_property"] =
+        json!({ "include": [{ "name": "Tier", "property_values": ["gold"] }] });
+    let path = add(&project, OF_ACME, document).await;
+    let refused = forge.properties.delete(&app.owner, "tier").await;
+    assert!(matches!(
+        refused,
+        Err(PropertyError::Refused {
+            problem: Problem::SelectedBy(_),
+            ..
+        })
+    ));
+    add(&project, &path, json!({ "enforcement": "disabled" })).await;
+    forge.properties.delete(&app.owner, "tier").await.unwrap();
+
+    let mut document = ruleset("Kept", &["deletion"]);
+    document["conditions"]["organization_name"] = json!({ "include": ["ac*"] });
+    add(&project, OF_SITE, document).await;
+    for (name, is_refused) in [("acme2", false), ("free", true)] {
+        let change = OwnerChange::Rename(&app.owner, name);
+        let refusal = forge.protected_branches.refusal(&Viewer::Anonymous, change);
+        assert_eq!(refusal.await.unwrap().is_some(), is_refused, "{name}");
+    }
+    let (line, to) = (
+        "POST /repos/acme/app/transfer",
+        json!({ "new_owner": "alice" }),
+    );
+    let refused = api::send(site, "alice", line, to.clone(), 403).await;
+    assert!(refused.message().contains("ask a site administrator"));
+    api::send(site, "root", line, to, 202).await;
+}
