@@ -1,7 +1,7 @@
 //! Removes archives that have expired, that exceed a repository's limit, or whose owner is gone.
 
 use async_trait::async_trait;
-use ci_engine::RunDeleted;
+use ci_engine::{RunDeleted, repository_is_writable};
 use domain::repositories::PurgeStep;
 use domain::{Repository, RepositoryKey};
 use platform_db::{DbError, SqlBuilder, Statement, sql};
@@ -51,8 +51,9 @@ impl Artifacts {
 }
 
 pub(crate) async fn sweep(store: Artifacts, _: Sweep) -> Result<Progress, JobError> {
+    let is_writable = repository_is_writable("ci_archives.repository_id");
     let due = sql!(
-        "WHERE state IN ('uploading', 'stored') AND expires <= $1",
+        format!("WHERE state IN ('uploading', 'stored') AND expires <= $1 AND {is_writable}"),
         store.db.now()
     );
     let due = store.next_step(due).await?;

@@ -5,6 +5,7 @@ use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
 use domain::secrets::Secrets;
 use domain::{Repository, Tokens};
+use platform_db::read_only::writable_condition;
 use platform_db::{Batch, Db, Statement, sql};
 use platform_jobs::{Job, JobError, Progress};
 use serde::{Deserialize, Serialize};
@@ -47,6 +48,13 @@ impl Job for Sweep {
     const NAME: &'static str = "ci.sweep";
 }
 
+/// Returns the SQL condition that no read-only window covers the repository whose id is in a qualified column.
+pub fn repository_is_writable(column: &str) -> String {
+    writable_condition(&format!(
+        "(SELECT owned.owner_id FROM repositories owned WHERE owned.id = {column})"
+    ))
+}
+
 pub(crate) async fn sweep(engine: Engine, _: Sweep) -> Result<Progress, JobError> {
     let before = |age: std::time::Duration| {
         engine
@@ -55,7 +63,10 @@ pub(crate) async fn sweep(engine: Engine, _: Sweep) -> Result<Progress, JobError
             .millis()
             .saturating_sub(age.as_secs() * 1000)
     };
-    let expired = "WHERE created < $1 AND status = 'completed' ORDER BY created LIMIT $2";
+    let expired = format!(
+        "WHERE created < $1 AND status = 'completed' AND {} ORDER BY created LIMIT $2",
+        repository_is_writable("ci_runs.repository_id")
+    );
     let expired = select_runs(sql!(
         expired,
         before(engine.config.run_retention),

@@ -59,6 +59,7 @@ mod variables;
 
 pub use assign::Assignee;
 pub use availability::{CheckMatcher, RequiredChecks, RunnerDirectory, RunnerPool};
+pub use cleanup::repository_is_writable;
 pub use config::Config;
 pub use definition::{UpstreamFiles, read_file};
 pub use environments::{DeployingRunAdvanced, Environment, EnvironmentId, EnvironmentRules};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use ci_engine::{JobId, RunChanged, RunDeleted, RunId, Status};
+use ci_engine::{JobId, RunChanged, RunDeleted, RunId, Status, repository_is_writable};
 use domain::Repository;
 use domain::repositories::PurgeStep;
 use platform_blobs::Blobs;
@@ -46,9 +46,9 @@ pub(crate) fn register(logs: &Logs, registry: &mut Registry) {
         hourly,
         Remover::new(logs),
         |remover, _: Expire| async move {
-            Ok(remover
-                .remove(sql!("expires <= $1", remover.db.now()), MARK_EXPIRED)
-                .await?)
+            let is_writable = repository_is_writable("ci_logs.repository_id");
+            let due = sql!(format!("expires <= $1 AND {is_writable}"), remover.db.now());
+            Ok(remover.remove(due, MARK_EXPIRED).await?)
         },
     );
 }

@@ -41,6 +41,7 @@ CREATE TABLE counters (
 ";
 
 /// `owner_id` is 0 for the site. The row of the last change stays, so the highest revision identifies the state.
+/// In a closed row, `since` is the end of the window.
 const WINDOWS: &str = "
 CREATE TABLE read_only_windows (
     owner_id BIGINT NOT NULL PRIMARY KEY,

@@ -100,6 +100,8 @@ struct Step<'a> {
     pools: Option<Vec<RunnerPool>>,
     required_checks: Option<CheckMatcher>,
     used_minutes: u64,
+    /// The last time at which the owner was read-only, if that is recent.
+    last_read_only: Option<Timestamp>,
     /// The statements besides those that write the run and its jobs.
     batch: Batch,
     transitions: usize,
@@ -135,6 +137,7 @@ impl<'a> Step<'a> {
             pools: None,
             required_checks: None,
             used_minutes: 0,
+            last_read_only: None,
             batch: Batch::new(),
             transitions: 0,
             bytes: 0,
@@ -173,6 +176,8 @@ impl<'a> Step<'a> {
             step.environments.insert(name, rules);
         }
         (step.policy, step.used_minutes) = (policy, used_minutes);
+        let windows = engine.db.windows();
+        step.last_read_only = windows.last_covered(repository.owner.id.0, step.now);
         step.load_verdicts(repository).await?;
         step.load_rules(repository).await?;
         Ok(step)

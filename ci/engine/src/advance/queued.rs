@@ -28,7 +28,9 @@ impl Step<'_> {
     /// Ends a queued job by its time limit or a rule, or else notes why no runner takes it.
     pub(super) fn watch_queue(&mut self, index: usize) -> bool {
         let job = self.jobs[index].clone();
-        if self.has_passed(job.since, QUEUE_TIMEOUT) {
+        // No runner gets a job during a read-only window, so the time limit starts again at its end.
+        let since = job.since.max(self.last_read_only.unwrap_or(job.since));
+        if self.has_passed(since, QUEUE_TIMEOUT) {
             let labels = job.labels.join(", ");
             let reason = format!("No runner with the labels {labels} took the job in 24 hours.");
             return self.fail(index, &reason);

@@ -349,3 +349,39 @@ async fn an_owner_whose_syncs_hang_delays_no_other() {
     let mirror = api::call(forge, "bob", &format!("GET {path}"), 200).await;
     assert_eq!(mirror.json()["status"], "running");
 }
+
+#[tokio::test]
+async fn a_mirror_waits_for_the_end_of_a_read_only_window() {
+    let world = World::start().await;
+    let forge = &world.forge.forge;
+    let hourly = with(world.remote("source"), json!({ "interval": "1h" }));
+    world.set_pull_mirror(hourly).await;
+    world.synced(PULL).await;
+    world.change("later").await;
+    let alice = forge.accounts.by_name("alice").await.unwrap().unwrap();
+    let window = platform_db::read_only::Window {
+        owner: alice.id.0,
+        name: alice.name,
+        message: "back at noon".to_owned(),
+        since: forge.db.now(),
+    };
+    let switch = async |is_open| {
+        let batch = platform_db::Batch::new();
+        let stored = forge.db.store_window(&window, is_open, batch);
+        stored.await.unwrap();
+    };
+    let started = async || {
+        let query = sql!("SELECT fence FROM mirrors");
+        forge.db.fetch_one::<i64>(query).await.unwrap()
+    };
+    let before = started().await;
+    switch(true).await;
+    world.clock.advance(std::time::Duration::from_hours(2));
+    world.forge.run_jobs().await;
+    assert_eq!(started().await, before);
+    assert!(!world.are_same("source", "copy").await);
+
+    switch(false).await;
+    world.wait_minutes(60).await;
+    assert!(world.are_same("source", "copy").await);
+}

@@ -19,6 +19,9 @@ const TOPIC: &str = "read_only_windows";
 /// The longest that a process keeps old windows if it misses the notification of a change.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
+/// The shortest time for which the end of a window is kept. It exceeds the time limits that start again then.
+const END_RETENTION: Duration = Duration::from_hours(48);
+
 /// An open window. It is displayed as the reason for a refusal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Window {
@@ -47,6 +50,8 @@ impl fmt::Display for Window {
 pub struct Windows {
     pub(super) revision: i64,
     by_owner: BTreeMap<i64, Arc<Window>>,
+    /// When the recently closed windows ended, by owner.
+    ended: BTreeMap<i64, Timestamp>,
 }
 
 impl Windows {
@@ -54,6 +59,14 @@ impl Windows {
     pub fn covering(&self, owner: i64) -> Option<&Arc<Window>> {
         let of = |owner| self.by_owner.get(&owner);
         of(SITE).or_else(|| of(owner))
+    }
+
+    /// Returns the last time at which a window covered an owner, if that is recent.
+    pub fn last_covered(&self, owner: i64, now: Timestamp) -> Option<Timestamp> {
+        match self.covering(owner) {
+            Some(_) => Some(now),
+            None => self.ended.get(&SITE).max(self.ended.get(&owner)).copied(),
+        }
     }
 
     /// Returns the window of the account with this name, or the site's for the empty name.
@@ -102,6 +115,8 @@ impl Db {
             };
             if is_open {
                 stored.by_owner.insert(owner, Arc::new(window));
+            } else {
+                stored.ended.insert(owner, since);
             }
         }
         self.windows.send_if_modified(|known| {
@@ -135,6 +150,8 @@ impl Db {
         is_open: bool,
         mut batch: Batch,
     ) -> Result<(), DbError> {
+        let now = self.now();
+        let since = if is_open { window.since } else { now };
         batch.push(sql!(
             "INSERT INTO read_only_windows (owner_id, name, message, since, is_open, revision) \
              VALUES ($1, $2, $3, $4, $5, (SELECT coalesce(max(rw.revision), 0) + 1 FROM read_only_windows rw)) \
@@ -143,12 +160,13 @@ impl Db {
             window.owner,
             window.name,
             window.message,
-            window.since,
+            since,
             is_open
         ));
         batch.push(sql!(
-            "DELETE FROM read_only_windows WHERE is_open = 0 AND owner_id <> $1",
-            window.owner
+            "DELETE FROM read_only_windows WHERE is_open = 0 AND owner_id <> $1 AND since < $2",
+            window.owner,
+            now.millis().saturating_sub(END_RETENTION.as_secs() * 1000)
         ));
         batch.notify(TOPIC);
         exempt(self.execute(batch)).await?;

@@ -1,3 +1,4 @@
+use platform_db::read_only::writable_condition;
 use platform_db::{DbError, sql};
 use storage_node_api::metadata::{ExecuteError, Guard, Statement};
 
@@ -76,7 +77,10 @@ impl Repositories {
     /// Purges those whose window is over, and finishes what was begun; at most
     /// [`RECONCILED`] of each in one run.
     pub(super) async fn purge_due(&self, reconciled: &mut Reconciled) -> Result<(), DbError> {
-        let due = "AND m.state = 'removed' AND m.until <= $1 ORDER BY m.until, r.id LIMIT $2";
+        let due = format!(
+            "AND m.state = 'removed' AND m.until <= $1 AND {} ORDER BY m.until, r.id LIMIT $2",
+            writable_condition("r.owner_id")
+        );
         let due = sql!(due, self.db.now(), RECONCILED);
         for removed in self.fetch_removed(Subject::Nobody, due).await? {
             // If someone restored or purged it meanwhile, it is no longer due.
