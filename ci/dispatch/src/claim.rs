@@ -7,7 +7,7 @@ use ci_engine::{Assignee, Job, Status};
 use ci_protocol::action_policy::RUNNER_CAPABILITY;
 use ci_protocol::runner::Task;
 use domain::automations::pause_of;
-use frontend_core::request::BaseUrl;
+use frontend_core::request::{BaseUrl, Peer};
 use platform_db::{Batch, Guard, sql};
 use tokio::sync::oneshot;
 
@@ -24,6 +24,7 @@ impl Dispatch {
     pub(crate) async fn next_task(
         self: &Arc<Self>,
         mut runner: Runner,
+        peer: Peer,
         url: BaseUrl,
         hold: Duration,
     ) -> Result<Option<Task>, ConnectError> {
@@ -36,7 +37,7 @@ impl Dispatch {
                 return Err(ConnectError::unknown_runner());
             }
             let left = deadline.saturating_duration_since(tokio::time::Instant::now());
-            let Some(offer) = self.waiting.next_offer(&runner, left).await? else {
+            let Some(offer) = self.waiting.next_offer(&runner, peer, left).await? else {
                 return Ok(None);
             };
             // The claim is a task of its own, so that it can undo itself if the request is dropped.

@@ -11,9 +11,8 @@ use ci_protocol::runner::{
     self as wire, DeclareRequest, FetchTaskRequest, FetchTaskResponse, PingRequest,
     RegisterRequest, RunnerResponse,
 };
-use frontend_core::request::BaseUrl;
+use frontend_core::request::{BaseUrl, Peer};
 use frontend_core::routing::{get, post};
-use http::HeaderMap;
 use http::request::Parts;
 use serde_json::{Value, json};
 
@@ -105,7 +104,8 @@ async fn fetch_task(
     dispatch
         .read::<FetchTaskRequest>(request, SMALL_BODY_BYTES)
         .await?;
-    let task = Box::pin(dispatch.next_task(runner, BaseUrl::from_parts(&parts), hold)).await?;
+    let (peer, url) = (Peer::of(&parts.extensions), BaseUrl::from_parts(&parts));
+    let task = Box::pin(dispatch.next_task(runner, peer, url, hold)).await?;
     Ok(Proto(FetchTaskResponse {
         task,
         tasks_version: 0,
@@ -115,10 +115,10 @@ async fn fetch_task(
 /// Lists the queued jobs that a runner with a registration token and some labels could take.
 async fn list_queue(
     State(dispatch): Shared,
-    headers: HeaderMap,
+    parts: Parts,
     Query(query): Query<Vec<(String, String)>>,
 ) -> Result<Json<Value>, ConnectError> {
-    let (scheme, token) = header(&headers, "authorization")
+    let (scheme, token) = header(&parts.headers, "authorization")
         .split_once(' ')
         .unwrap_or_default();
     let token = dispatch
@@ -132,6 +132,7 @@ async fn list_queue(
     let labels = label_names(lists.flat_map(|(_, list)| list.split(',')))?;
     dispatch.runners.note_pool(&token, &labels).await?;
     let profile = Profile {
+        peer: Peer::of(&parts.extensions),
         holder: token.holder_id,
         labels: &labels,
         group: token.group_name.as_deref(),

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use ci_engine::{Engine, JobId, QUEUE_TOPIC};
+use frontend_core::request::Peer;
 use platform_db::DbError;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::gauge::Gauge;
@@ -37,8 +38,8 @@ struct State {
     arrivals: u64,
     /// The jobs that are being claimed.
     offered: HashSet<JobId>,
-    /// The runners, with their revisions, that matched no job at the last scan.
-    unmatched: HashSet<(RunnerId, i64)>,
+    /// The runners, with their revisions and addresses, that matched no job at the last scan.
+    unmatched: HashSet<(RunnerId, i64, Peer)>,
     /// Whether the queue may have more jobs than at the last scan.
     has_changed: bool,
     is_watching: bool,
@@ -48,14 +49,15 @@ struct State {
 #[derive(Debug)]
 struct Waiter {
     runner: Runner,
+    peer: Peer,
     /// Whether it leaves after one scan.
     is_brief: bool,
     offer: oneshot::Sender<Offer>,
 }
 
 impl Waiter {
-    fn key(&self) -> (RunnerId, i64) {
-        (self.runner.id, self.runner.revision)
+    fn key(&self) -> (RunnerId, i64, Peer) {
+        (self.runner.id, self.runner.revision, self.peer)
     }
 }
 
@@ -121,6 +123,7 @@ impl Waiting {
     pub(crate) async fn next_offer(
         self: &Arc<Self>,
         runner: &Runner,
+        peer: Peer,
         hold: Duration,
     ) -> Result<Option<Offer>, ConnectError> {
         let (offer, offered) = oneshot::channel();
@@ -148,6 +151,7 @@ impl Waiting {
                 number,
                 Waiter {
                     runner: runner.clone(),
+                    peer,
                     is_brief: hold.is_zero(),
                     offer,
                 },
@@ -246,7 +250,7 @@ impl Waiting {
         let matches = |it: &Waiter| {
             !it.runner.is_disabled
                 && it.runner.pause.is_none()
-                && Profile::of(&it.runner).matches(job)
+                && Profile::of(&it.runner, it.peer).matches(job)
         };
         let index = open
             .iter()

@@ -4,6 +4,7 @@ mod automations;
 mod fetch;
 mod gitea;
 mod reports;
+mod restrictions;
 mod rules;
 mod runners;
 
