@@ -18,17 +18,18 @@ const RESERVED: [&str; 7] = [
     "CHERRY_PICK_HEAD",
 ];
 
-/// The check. Refs that exist can be moved and deleted, and imports and mirrors copy any name.
+/// The check. Refs that exist can be moved, deleted and restored, and imports and mirrors copy any name.
 #[derive(Debug)]
 pub(crate) struct RefNameCheck;
 
 #[async_trait]
 impl PushCheck for RefNameCheck {
     async fn check(&self, push: &IncomingPush<'_>) -> Result<Vec<Verdict>, CheckError> {
+        let is_exempt = matches!(push.origin, PushOrigin::Server | PushOrigin::Restore);
         let verdict = |update: &RefCommand| {
             // An update that claims an old value cannot create the ref.
             let is_created = update.old.is_null() && !update.new.is_null();
-            match is_created && push.origin != PushOrigin::Server {
+            match is_created && !is_exempt {
                 true => refusal(&update.name).map_or(Verdict::Allow, Verdict::Deny),
                 false => Verdict::Allow,
             }

@@ -176,3 +176,15 @@ async fn the_changes_of_a_deleted_account_stay_without_its_name() {
     assert_eq!(h.lines("kind=force_push").await, ["main force_push"]);
     assert!(h.lines("actor=bob").await.is_empty());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_imported_ref_with_an_ambiguous_name_can_be_restored() {
+    let h = Harness::start().await;
+    let (name, commit) = ("refs/tags/HEAD", h.branch("main").await.unwrap());
+    move_ref(&h, h.repository().await, PushOrigin::Server, name, &commit).await;
+    h.push_as("bob", &[":refs/tags/HEAD"]).await;
+    h.wait_for(3).await;
+    h.restore("bob", &h.entries("").await[0], json!({}), 200)
+        .await;
+    assert_eq!(h.tip("alice", name).await.unwrap(), commit);
+}

@@ -134,11 +134,20 @@ async fn a_foreign_lock_stops_a_push_and_an_administrator_can_break_it() {
         !output.status.success() && printed.contains("large.bin - alice"),
         "{printed}"
     );
+    // Without git-lfs's hook, the server refuses.
+    let unverified = ["-c", &root, "push", "--no-verify", "origin"];
+    let refspecs = ["HEAD", "HEAD~:refs/for/main"];
+    let refusal = fails(&work, &[&unverified[..], &refspecs].concat()).await;
+    for expected in ["large.bin is locked by alice", "opens no pull request"] {
+        assert!(refusal.contains(expected), "{refusal}");
+    }
     git(
         &work,
         &["-c", &root, "lfs", "unlock", "--force", "large.bin"],
     )
     .await;
+    let refusal = fails(&work, &[&unverified[..], &["HEAD"]].concat()).await;
+    assert!(refusal.contains("was not uploaded"), "{refusal}");
     git(&work, &push).await;
 }
 

@@ -6,6 +6,7 @@ mod code_owners;
 mod crash;
 mod criss_cross;
 mod last_push;
+mod locks;
 mod methods;
 mod organizations;
 mod queue;

@@ -1,8 +1,14 @@
-//! The breaks of branch rules and pull requests.
+//! The breaks of pushes, branch rules and pull requests.
 
 use super::Break;
 
 pub(super) const BREAKS: &[Break] = &[
+    Break {
+        effect: "the LFS locks of these repositories bind git pushes too",
+        step: "list them with `git lfs locks`, and release those that are out of date",
+        query: "SELECT u.name || '/' || r.name AS name FROM lfs_locks l JOIN repositories r ON r.id = l.repository_id \
+                JOIN users u ON u.id = r.owner_id",
+    },
     // SQL cannot match globs, so this also names some patterns that no ref matches together.
     Break {
         effect: "all matching branch and tag rules apply, and these may match the same ref",

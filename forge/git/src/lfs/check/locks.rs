@@ -129,7 +129,8 @@ impl Search<'_> {
     }
 
     /// Returns whether an update ends with the file as the ref had it, or a new ref as the default branch has it.
-    /// The merge of a pull request may also take it from any branch, where it has passed this check.
+    /// The merge of a pull request may also take it from any branch, where it has passed this check. That does not
+    /// hold for a deletion, because an unrelated branch may never have had the file.
     fn is_accepted(&self, update: usize, name: &RefName, path: &[u8]) -> Result<bool, ReadError> {
         let Some(tip) = self.new.tips()[update] else {
             return Ok(true);
@@ -140,7 +141,11 @@ impl Search<'_> {
             .get(name)
             .filter(|it| it.name.as_branch().is_some());
         let branches = self.refs.beginning_with("refs/heads/").iter();
-        let sources = branches.filter(|it| self.is_merge && is_checked_ref(&it.name));
+        let sources = (self.is_merge && version.is_some()).then_some(branches);
+        let sources = sources
+            .into_iter()
+            .flatten()
+            .filter(|it| is_checked_ref(&it.name));
         let before = own.map(|it| it.id).or(self.refs.head_id());
         for commit in before.into_iter().chain(sources.map(|it| it.id)) {
             if self.version(&commit, path)? == version {
