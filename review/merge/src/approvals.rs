@@ -363,17 +363,20 @@ fn explain_counts<'a>(waiting: impl Iterator<Item = &'a OwnedFiles>) -> String {
 
 /// Returns the sentences that say why nobody can approve some of the files, each after a space.
 fn explain_orphaned<'a>(waiting: impl Iterator<Item = &'a OwnedFiles>) -> String {
-    let orphaned = waiting.filter(|files| files.is_orphaned);
-    let mut problems = Vec::from_iter(orphaned.filter_map(|files| files.problem.as_deref()));
+    let orphaned = Vec::from_iter(waiting.filter(|files| files.is_orphaned));
+    let mut problems = Vec::from_iter(orphaned.iter().filter_map(|files| files.problem.as_deref()));
     problems.dedup();
     problems.truncate(LISTED_NAMES);
     if problems.is_empty() {
         return String::new();
     }
+    let problems = problems.join(" ");
+    if orphaned.iter().all(|files| files.is_unlisted) {
+        return format!(" {problems}");
+    }
     format!(
-        " {} Correct CODEOWNERS in a pull request of its own; if that file has no owner left, an \
-         administrator can approve it.",
-        problems.join(" ")
+        " {problems} Correct CODEOWNERS in a pull request of its own; if that file has no owner left, an \
+         administrator can approve it."
     )
 }
 

@@ -50,6 +50,8 @@ pub struct OwnedFiles {
     pub is_orphaned: bool,
     /// Whether the files are CODEOWNERS itself, whose change may be the remedy.
     pub is_repair: bool,
+    /// Whether the problem is the size of the pull request, and not CODEOWNERS.
+    pub is_unlisted: bool,
 }
 
 impl OwnedFiles {
@@ -61,6 +63,7 @@ impl OwnedFiles {
             paths: vec!["(too many files to check)".to_owned()],
             problem: Some(problem.to_owned()),
             is_orphaned: true,
+            is_unlisted: true,
             ..Self::default()
         }
     }
