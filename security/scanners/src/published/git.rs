@@ -8,7 +8,7 @@ use domain::lfs::parse_pointer;
 use domain::{Failure, Repository, RepositoryKey};
 use git_id::ObjectId;
 use git_pack::{Kind, Objects, ReadError};
-use git_services::{Range, visit_changes};
+use git_services::{Mode, Range, visit_changes};
 use git_store::View;
 use platform_db::{Batch, Statement};
 use platform_jobs::{Job, JobError, Lane, Progress, RefsPushed};
@@ -128,13 +128,30 @@ impl Round<'_> {
             },
         );
         match walk {
-            // A retry would fail too, and keep the other commits from being searched.
-            Err(ReadError::TooLarge(error)) => {
-                tracing::warn!(tree = %after, %error, "a tree was searched for credentials only in part");
-                Ok(())
-            }
+            Err(ReadError::TooLarge(_)) => self.whole_tree(after, found),
             walk => walk,
         }
+    }
+
+    /// Searches the names and files of a tree whose paths are too many to visit. It reads each object once, however
+    /// many paths lead to it.
+    fn whole_tree(&mut self, root: ObjectId, found: &mut Candidates) -> Result<(), ReadError> {
+        let mut open = Vec::from_iter(self.seen.insert(root).then_some(root));
+        while let Some(id) = open.pop() {
+            if self.cancel.load(Ordering::Relaxed) {
+                return Err(ReadError::Cancelled);
+            }
+            let entries = self.objects.tree(&id)?;
+            for entry in entries.ok_or(ReadError::Missing { id, referrer: None })? {
+                found.search(&entry.name);
+                if Mode::of(entry.mode) != Mode::Directory {
+                    self.object(&entry.id, found)?;
+                } else if self.seen.insert(entry.id) {
+                    open.push(entry.id);
+                }
+            }
+        }
+        Ok(())
     }
 
     fn object(&mut self, id: &ObjectId, found: &mut Candidates) -> Result<(), ReadError> {
@@ -298,5 +315,43 @@ impl PublishedModule {
             PUSH_ROUND,
         ))
         .await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use git_id::HashKind;
+    use git_pack::{Draft, TreeEntry};
+
+    use super::*;
+
+    #[test]
+    fn a_tree_with_countless_paths_is_searched_completely() {
+        let draft = Draft::new(&Objects::empty(HashKind::Sha1), 1 << 20);
+        let token = |digit: &str| format!("dft_{}", digit.repeat(40)).into_bytes();
+        let (id, name) = (draft.make(Kind::Blob, token("1")).unwrap(), token("2"));
+        let mode = 0o100_644;
+        let mut root = draft.make_tree(vec![TreeEntry { mode, name, id }]).unwrap();
+        for _ in 0..64 {
+            let directory = |name| TreeEntry {
+                mode: 0o040_000,
+                name: vec![name],
+                id: root,
+            };
+            let entries = vec![directory(b'a'), directory(b'b')];
+            root = draft.make_tree(entries).unwrap();
+        }
+        let cancel = AtomicBool::new(false);
+        let mut round = Round {
+            objects: draft.objects(),
+            cancel: &cancel,
+            seen: HashSet::new(),
+            bytes: 0,
+            candidates: 0,
+            found: Vec::new(),
+        };
+        let mut found = Candidates::default();
+        round.whole_tree(root, &mut found).unwrap();
+        assert_eq!(found.hashes.len(), 2);
     }
 }
