@@ -151,6 +151,21 @@ test('a team starts working', NEEDS_BROWSER, async (t) => {
     await alice.sees('Read this before a launch.');
   });
 
+  await t.test('a ruleset is tried before it is saved', async () => {
+    await admin.page.goto('/acme/rocket/settings/rulesets');
+    await admin.follow('New ruleset');
+    await admin.field(/^Evaluate/).check();
+    await admin.field(/^Pushes/).check();
+    await admin.field('Require a pull request').waitFor({ state: 'hidden' });
+    await admin.field('Restrict file extensions').check();
+    await admin.page.locator('input[name=name]').fill('No tables');
+    await admin.page.locator('textarea[name$=restricted_file_extensions]').fill('*.csv');
+    await admin.press('Try on recent pushes');
+    await admin.sees('engines.csv');
+    await admin.press('Save ruleset');
+    await admin.sees('The ruleset was saved');
+  });
+
   await t.test('every page is accessible, in both themes and on a phone', async () => {
     const isOwn = (route) => !/^\/(admin|-\/admin\/(users|storage)\/(admin|acme))\b/.test(route);
     // The test of a new account visits the page of each package type.
@@ -158,7 +173,8 @@ test('a team starts working', NEEDS_BROWSER, async (t) => {
     const signedIn = await crawl(admin.page, url, '', (route) => isOwn(route) && !isOtherType(route));
     const signedOut = await crawl(guest.page, url, 'guest-', (route) => /^\/(login|user|explore$)/.test(route));
     assert.deepEqual([...signedIn.problems, ...signedOut.problems], []);
-    for (const kind of ['acme-rocket-src-rs', 'acme-rocket-commit-id', 'admin-audit', 'api-swagger']) {
+    const rulesets = ['acme-rocket-settings-rulesets-id', 'org-acme-settings-rulesets-new', 'admin-rulesets-new'];
+    for (const kind of ['acme-rocket-src-rs', 'acme-rocket-commit-id', 'admin-audit', 'api-swagger', ...rulesets]) {
       assert.ok(signedIn.kinds.has(kind), `no link leads to ${kind}`);
     }
   });

@@ -13,7 +13,7 @@ use crate::visitor::Visitor;
 const GROUPS: [(&str, &[&str]); 6] = [
     ("General", &[]),
     ("Access", &["applications", "blocked_users", "collaboration", "emails", "invitations", "keys", "passkeys", "scim", "security", "service_accounts", "sso", "two_factor", "users"]),
-    ("Code", &["advisories", "archiving", "branches", "deleted", "labels", "pulls", "registry-aliases", "repos", "security_analysis", "tags", "transfers"]),
+    ("Code", &["advisories", "archiving", "branches", "deleted", "labels", "pulls", "registry-aliases", "repos", "rulesets", "security_analysis", "tags", "transfers"]),
     ("Integrations", &["action-sources", "actions", "apps", "automations", "hooks", "mirrors", "oauth", "unserved-calls"]),
     ("Operations", &["backups", "cluster", "jobs", "load", "storage"]),
     ("Records", &["audit", "usage"]),

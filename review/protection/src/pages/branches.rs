@@ -129,7 +129,7 @@ pub(super) async fn list(
         true => "Every rule that matches applies, in addition to a repository's own.",
         false => "Every rule that matches a branch applies to it.",
     };
-    let sets = super::ruleset_list(&visitor, &editor, false).await?;
+    let sets = super::rulesets::overview(&editor, crate::Target::Branch).await?;
     let content = html! {
         (Heading::page("Branch protection").description(description).action(add))
         @if rules.is_empty() && inherited.is_empty() && sets.0.is_empty() {

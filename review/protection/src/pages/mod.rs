@@ -1,9 +1,10 @@
-//! The settings pages for branch rules, tag rules and pull requests.
+//! The settings pages for rulesets, branch rules, tag rules and pull requests.
 
 mod branches;
 mod form;
 mod presets;
 mod pulls;
+mod rulesets;
 mod tags;
 
 use std::sync::Arc;
@@ -21,8 +22,8 @@ use frontend_ui::layout::Page;
 use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
 
+use crate::Rule;
 use crate::scope::Scope;
-use crate::{Rule, RulesetSource, Target};
 
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     const REPOSITORY: &str = "/{owner}/{repo}/settings";
@@ -32,6 +33,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
             get(pulls::show).merge(post(pulls::save)),
         )
         .merge(rule_routes("/org/{org}/settings"))
+        .merge(rulesets::routes())
 }
 
 /// Returns the pages that repositories and organisations share.
@@ -63,7 +65,7 @@ pub(crate) fn navigation() -> Vec<NavigationEntry> {
             .icon(icon)
             .order(order)
     };
-    vec![
+    let mut entries = vec![
         of_organization("Branch rules", "/settings/branches", icons::LuGitBranch, 33),
         of_organization("Tag rules", "/settings/tags", icons::LuTag, 34),
         entry("Branches", "/settings/branches", icons::LuGitBranch, 30),
@@ -75,7 +77,9 @@ pub(crate) fn navigation() -> Vec<NavigationEntry> {
             32,
         )
         .unit(Unit::Pulls),
-    ]
+    ];
+    entries.extend(rulesets::navigation());
+    entries
 }
 
 /// The rule that a path names; none on the page for a new one.
@@ -93,15 +97,15 @@ impl RulePath {
     }
 }
 
-fn url(scope: &Scope, page: &str) -> String {
+pub(crate) fn url(scope: &Scope, page: &str) -> String {
     match scope {
         Scope::Repository(repo) => format!("/{}/settings/{page}", repo.full_name()),
         Scope::Organization(org) => format!("/org/{}/settings/{page}", org.owner.name),
-        Scope::Site => format!("/admin/{page}"),
+        Scope::Site => format!("/-/admin/{page}"),
     }
 }
 
-async fn render(
+pub(crate) async fn render(
     visitor: &Visitor,
     scope: &Scope,
     (title, content): (&str, Markup),
@@ -160,31 +164,4 @@ fn row<S>(visitor: &Visitor, list: &str, rule: &Rule<S>, summary: &str) -> Marku
             (delete)
         }
     }
-}
-
-/// Renders the rulesets for tags, or else those for branches and pushes; nothing if there are none.
-async fn ruleset_list(
-    visitor: &Visitor,
-    editor: &crate::edit::Editor,
-    for_tags: bool,
-) -> Result<Markup, PageError> {
-    let inherited = editor.inherited().await?.sets;
-    let all = editor.rules.sets.iter().chain(&inherited);
-    let all = Vec::from_iter(all.filter(|it| (it.target == Target::Tag) == for_tags));
-    Ok(html! {
-        @if !all.is_empty() {
-            (Heading::section("Rulesets").description("Each active one applies in addition to the rules. They are changed through GitHub's API."))
-            div.card { ul.list { @for rule in all {
-                li.row {
-                    div.grow { span.name { (rule.name) } p { (rule.summary()) } }
-                    @if rule.source == editor.scope.source() {
-                        (Confirm::new(visitor, url(&editor.scope, &format!("branches/{}/delete", rule.id)), "Delete ruleset")
-                            .message(html! { "Its refs will no longer be protected by it." })
-                            .trigger(Button::plain("Delete").danger().small()))
-                    } @else if rule.source == RulesetSource::Site { span.muted { "Site" } }
-                    @else { span.muted { (owner_name(&editor.scope)) } }
-                }
-            } } }
-        }
-    })
 }

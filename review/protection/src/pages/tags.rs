@@ -101,7 +101,7 @@ async fn page(
     };
     let list = url(scope, "tags");
     let form = filled.add_to(Form::post(visitor, visitor.path()), &items_for(scope, FORM));
-    let sets = super::ruleset_list(visitor, editor, true).await?;
+    let sets = super::rulesets::overview(editor, crate::Target::Tag).await?;
     let content = html! {
         (Heading::page("Tag protection").description("Only the listed users and teams may create, move or delete a tag that matches a rule."))
         @if edited.is_some() {

@@ -227,18 +227,6 @@ impl Ruleset {
     pub(crate) fn has_unique_name(&self) -> bool {
         self.kind == RulesetKind::Ruleset || !self.is_inherited()
     }
-
-    /// Describes it for a list.
-    pub(crate) fn summary(&self) -> String {
-        let state = match self.enforcement {
-            Enforcement::Active => None,
-            Enforcement::Evaluate => Some("Evaluated only".to_owned()),
-            Enforcement::Disabled => Some("Disabled".to_owned()),
-        };
-        let refs = self.conditions.describe_refs(self.target);
-        let names = self.rules.iter().map(|it| it.name().replace('_', " "));
-        Vec::from_iter(state.into_iter().chain([refs]).chain(names)).join(" · ")
-    }
 }
 
 /// Drops the options that are off. Clients send those that this server lacks too.

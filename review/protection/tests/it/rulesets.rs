@@ -11,6 +11,7 @@ use frontend_core::Module;
 use frontend_core::api::ApiError;
 use frontend_core::routing::{ApiRouter, post};
 use frontend_orgs::OrgsModule;
+use frontend_ref_history::RefHistoryModule;
 use git_id::{ObjectId, RefName};
 use git_pack::Objects;
 use git_serve::RefCommand;
@@ -66,6 +67,7 @@ pub(super) async fn start_site(builder: Builder) -> (Project, Protection) {
         vec![
             Box::new(Protection::new(state)),
             Box::new(OrgsModule::new(state)),
+            Box::new(RefHistoryModule::new(state)),
             Box::new(EditorRoutes),
         ]
     });
