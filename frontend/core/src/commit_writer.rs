@@ -60,6 +60,7 @@ impl AppState {
             repository,
             granted_by: None,
             origin: PushOrigin::Client,
+            note: None,
             session_id,
         }
     }

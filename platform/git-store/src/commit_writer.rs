@@ -41,6 +41,8 @@ pub struct CommitWriter {
     pub granted_by: Option<RepositoryKey>,
     /// On whose authority the refs are updated. Push checks see it.
     pub origin: PushOrigin,
+    /// A value for the push check that knows its type: see [`IncomingPush::note`](crate::IncomingPush::note).
+    pub note: Option<Arc<dyn Any + Send + Sync>>,
     /// Identifies the request in logs.
     pub session_id: String,
     /// Limits how many pushes run at once.
@@ -433,6 +435,7 @@ impl CommitWriter {
                 .store
                 .open_for_push(&writer.repository, authorization)
                 .with_origin(writer.origin)
+                .with_note(writer.note)
                 .with_edited(edited);
             let policy = writer.store.config.policy(writer.session_id);
             let pack = Bytes::from(pack.bytes);

@@ -1,3 +1,4 @@
+use std::any::Any;
 use std::fmt;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -50,6 +51,7 @@ pub(crate) struct Pusher {
     pub(crate) repository: Arc<Repository>,
     pub(crate) checks: Arc<[Arc<dyn PushCheck>]>,
     pub(crate) edited: Arc<EditedFiles>,
+    pub(crate) note: Option<Arc<dyn Any + Send + Sync>>,
 }
 
 impl StorageRepository {
@@ -88,6 +90,14 @@ impl StorageRepository {
     pub fn with_origin(mut self, origin: PushOrigin) -> Self {
         if let Some(pusher) = &mut self.pusher {
             pusher.origin = origin;
+        }
+        self
+    }
+
+    /// Sets the value that the server passes to the push checks.
+    pub(crate) fn with_note(mut self, note: Option<Arc<dyn Any + Send + Sync>>) -> Self {
+        if let Some(pusher) = &mut self.pusher {
+            pusher.note = note;
         }
         self
     }

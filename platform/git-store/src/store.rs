@@ -100,6 +100,7 @@ impl GitStore {
             repository: Arc::new(repository.clone()),
             checks: self.push_checks(),
             edited: Arc::default(),
+            note: None,
         });
         opened
     }

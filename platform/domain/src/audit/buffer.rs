@@ -17,6 +17,9 @@ const FLUSH_DELAY: Duration = Duration::from_secs(5);
 /// flood of clones cannot displace a force-push.
 const EVENTS_PER_ACTION: usize = 10_000;
 
+/// The size of the rows of one table that are collected.
+const ROW_BYTES_PER_TABLE: usize = 16 << 20;
+
 /// The size of one SQL batch.
 const BATCH_BYTES: usize = 56 << 10;
 
@@ -35,11 +38,26 @@ struct Shared {
     has_events: Notify,
 }
 
-/// The events of one action.
+/// The events of one action, or the rows of one table.
 #[derive(Debug, Default)]
 struct Collected {
     events: HashMap<Event, Occurrences>,
+    rows: Vec<Statement>,
+    row_bytes: usize,
     dropped: Option<Occurrences>,
+}
+
+impl Collected {
+    fn count_dropped(&mut self, action: &str, first: Timestamp) {
+        if self.dropped.is_none() {
+            tracing::error!(
+                action,
+                "the audit buffer is full, further events are only counted"
+            );
+        }
+        let none = Occurrences { first, count: 0 };
+        self.dropped.get_or_insert(none).count += 1;
+    }
 }
 
 #[derive(Debug)]
@@ -63,17 +81,25 @@ impl AuditBuffer {
         let (action, first) = (event.action(), self.0.db.now());
         let none = Occurrences { first, count: 0 };
         let mut collected = self.collected();
-        let Collected { events, dropped } = collected.entry(action).or_default();
-        if events.len() < EVENTS_PER_ACTION || events.contains_key(&event) {
-            events.entry(event).or_insert(none).count += 1;
+        let own = collected.entry(action).or_default();
+        if own.events.len() < EVENTS_PER_ACTION || own.events.contains_key(&event) {
+            own.events.entry(event).or_insert(none).count += 1;
         } else {
-            if dropped.is_none() {
-                tracing::error!(
-                    action,
-                    "the audit buffer is full, further events are only counted"
-                );
-            }
-            dropped.get_or_insert(none).count += 1;
+            own.count_dropped(action, first);
+        }
+        self.0.has_events.notify_one();
+    }
+
+    /// Adds a row that a module keeps about git traffic, to be written in the same batches. The statement may run twice,
+    /// and must not fail for any values: it would hold back all later events.
+    pub fn record_row(&self, table: &'static str, insert: Statement) {
+        let (bytes, mut collected) = (size(&insert), self.collected());
+        let own = collected.entry(table).or_default();
+        if own.row_bytes + bytes <= ROW_BYTES_PER_TABLE {
+            own.row_bytes += bytes;
+            own.rows.push(insert);
+        } else {
+            own.count_dropped(table, self.0.db.now());
         }
         self.0.has_events.notify_one();
     }
@@ -116,8 +142,10 @@ impl AuditBuffer {
 
     fn take_statements(&self) -> Vec<Statement> {
         let collected = std::mem::take(&mut *self.collected());
-        let mut statements = Vec::new();
-        for (action, Collected { events, dropped }) in collected {
+        let (mut rows, mut statements) = (Vec::new(), Vec::new());
+        for (action, own) in collected {
+            let (events, dropped) = (own.events, own.dropped);
+            rows.extend(own.rows);
             let events = events.into_iter().map(|(event, seen)| match seen.count {
                 1 => (event, seen.first),
                 count => (event.detail("count", count), seen.first),
@@ -133,7 +161,9 @@ impl AuditBuffer {
                 statements.push(statement);
             }
         }
-        statements
+        // The last ones are written first.
+        rows.extend(statements);
+        rows
     }
 
     fn collected(&self) -> MutexGuard<'_, BTreeMap<&'static str, Collected>> {
@@ -144,15 +174,20 @@ impl AuditBuffer {
     }
 }
 
-/// Returns the index from which the statements fit into a batch, which takes at least one.
-fn last_batch_start(statements: &[Statement]) -> usize {
-    let size = |value: &Value| match value {
+/// Estimates the bytes that a statement adds to a batch.
+fn size(statement: &Statement) -> usize {
+    let of_value = |value: &Value| match value {
         Value::Text(text) => text.len() + 10,
         _ => 10,
     };
+    statement.sql.len() + statement.params.iter().map(of_value).sum::<usize>()
+}
+
+/// Returns the index from which the statements fit into a batch, which takes at least one.
+fn last_batch_start(statements: &[Statement]) -> usize {
     let mut bytes = 0;
     let fitting = statements.iter().rev().take_while(|statement| {
-        bytes += statement.sql.len() + statement.params.iter().map(size).sum::<usize>();
+        bytes += size(statement);
         bytes <= BATCH_BYTES
     });
     statements.len().saturating_sub(fitting.count().max(1))
@@ -162,7 +197,7 @@ fn last_batch_start(statements: &[Statement]) -> usize {
 mod tests {
     use platform_db::sql;
 
-    use super::{BATCH_BYTES, EVENTS_PER_ACTION, last_batch_start};
+    use super::{BATCH_BYTES, EVENTS_PER_ACTION, ROW_BYTES_PER_TABLE, last_batch_start};
     use crate::Forge;
     use crate::audit::Event;
     use crate::testing::forge;
@@ -204,6 +239,18 @@ mod tests {
                 .len(),
             EVENTS_PER_ACTION - 1
         );
+    }
+
+    #[tokio::test]
+    async fn a_row_that_does_not_fit_is_counted() {
+        let forge = forge().await;
+        let large = sql!("SELECT $1", "x".repeat(ROW_BYTES_PER_TABLE));
+        let small = Event::new("git.push", "a").statement(&forge.db);
+        forge.audit.record_row("things", large);
+        forge.audit.record_row("things", small);
+        forge.audit.flush().await;
+        let expected = [r#"audit.overflow things {"count":"1"}"#, "git.push a {}"];
+        assert_eq!(rows(&forge, "1 = 1").await, expected);
     }
 
     #[tokio::test]

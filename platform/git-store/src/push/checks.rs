@@ -121,6 +121,11 @@ impl<'a> IncomingPush<'a> {
         })
     }
 
+    /// Returns the [note](crate::CommitWriter::note) of the server's own push, if it has this type.
+    pub fn note<T: 'static>(&self) -> Option<&T> {
+        self.target?.pusher.note.as_deref()?.downcast_ref()
+    }
+
     /// Shows a line to a git client, whatever the verdicts. Other pushers do not see it.
     pub fn notify(&self, line: &str) {
         self.push.messages.add(line);
