@@ -85,6 +85,7 @@ const SETTINGS: &[Rule] = &[
     ("properties", &[("Custom properties", "custom-properties")]),
     ("pulls", &[("Merging pull requests", "merging")]),
     ("purges", &[("A secret was pushed", "leaks")]),
+    ("rule-insights", &[("Rule insights", "rule-insights")]),
     ("rulesets", &[("Rulesets", "protection#rulesets"), ("Editing a ruleset", "protection#editing-a-ruleset")]),
     ("security_analysis", &[("Security scanning", "scanning#settings"), ("Secret scanning", "scanning/secrets")]),
     ("service_accounts", &[("Service accounts", "service-accounts")]),

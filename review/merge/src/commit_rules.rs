@@ -65,7 +65,10 @@ impl Inputs<'_> {
         }
         for it in &violations {
             if ![SIGNATURES, LINEAR_HISTORY].contains(&it.rule_type) {
-                items.push(RequirementKind::PushRules.item(Some(sentence(it)), ""));
+                items.push(Requirement {
+                    rule_type: it.rule_type,
+                    ..RequirementKind::PushRules.item(Some(sentence(it)), "")
+                });
             }
         }
         if !rule.protected_file_patterns.is_empty() {

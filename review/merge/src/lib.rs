@@ -41,6 +41,7 @@ mod signing;
 mod squash;
 mod stack;
 mod state;
+mod suites;
 mod trailers;
 mod workflows;
 

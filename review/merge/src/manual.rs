@@ -150,8 +150,9 @@ impl Merger {
     ) -> Result<()> {
         // The push may be that of a merge that is not finished. It is settled first.
         self.settle_any(repository, seen.number()).await?;
-        let Candidate { pull, view, rules } = match self.candidate(repository, seen.number()).await
-        {
+        let Candidate {
+            pull, view, rules, ..
+        } = match self.candidate(repository, seen.number()).await {
             Err(error) if error.is_final() => return Ok(()),
             candidate => candidate?,
         };

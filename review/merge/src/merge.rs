@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use domain::permissions::{Access, authorize_unit};
 use domain::repositories::{MergeMethod, MergeOption};
 use domain::{Action, Repository, RepositoryKey, Unit, User, Viewer};
-use git_store::{PushOrigin, View};
+use git_store::View;
 use review_protection::EffectiveRules;
 use review_pulls::Pull;
 use tracker_core::{Kind, TrackerError};
@@ -19,6 +19,7 @@ use crate::intent::Intent;
 use crate::limits::ATTEMPTS;
 use crate::pending::Pending;
 use crate::requirements::Purpose;
+use crate::suites::Route;
 use crate::{
     MergeError, MergeOptions, MergeRequest, Merger, Outcome, OverridePolicy, RequirementKind,
     Requirements,
@@ -46,6 +47,8 @@ impl BranchLocks {
 pub(crate) struct Candidate {
     pub(crate) pull: Pull,
     pub(crate) rules: EffectiveRules,
+    /// The rules in the mode `evaluate`.
+    pub(crate) trials: EffectiveRules,
     pub(crate) view: View,
 }
 
@@ -186,9 +189,9 @@ impl Merger {
             (pull, view) = tokio::try_join!(find(), self.view(repository))?;
         }
         require_open(&pull)?;
-        let rules = self
+        let (rules, trials) = self
             .protection
-            .branch_rules(repository, &pull.base_branch)
+            .active_and_trial_rules(repository, &pull.base_branch)
             .await?;
         // Without a rule, the merge itself shows whether a base that moved conflicts.
         let is_base_known = tip(&view, &pull.base_branch).is_some_and(|base| {
@@ -204,7 +207,12 @@ impl Merger {
                 return Err(MergeError::Busy);
             }
         }
-        Ok(Candidate { pull, rules, view })
+        Ok(Candidate {
+            pull,
+            rules,
+            trials,
+            view,
+        })
     }
 
     /// Returns whether a request overrides the unmet requirements among `found`.
@@ -237,7 +245,6 @@ impl Merger {
         request: &MergeRequest,
         source: Option<&Pending>,
     ) -> Result<Outcome> {
-        let (user, pull) = (authorize(viewer, repository)?, &candidate.pull);
         let purpose = Purpose {
             method: request.options.method,
             awaits_all_statuses: request.when_ready,
@@ -245,11 +252,34 @@ impl Merger {
         let found = self
             .evaluate(viewer, repository, candidate, purpose)
             .await?;
+        let subject = (viewer, repository);
+        let result = Box::pin(self.decide(subject, candidate, request, &found, source)).await;
+        match result {
+            // Auto-merge tries again at every change.
+            Err(error) if source.is_none() => {
+                let evaluated = (found, purpose.method);
+                let record = self.record_refusal(subject, candidate, evaluated, error);
+                Err(record.await)
+            }
+            result => result,
+        }
+    }
+
+    /// Merges, defers or refuses, as the requirements say.
+    async fn decide(
+        &self,
+        (viewer, repository): (&Viewer, &Repository),
+        candidate: &Candidate,
+        request: &MergeRequest,
+        found: &Requirements,
+        source: Option<&Pending>,
+    ) -> Result<Outcome> {
+        let (user, pull) = (authorize(viewer, repository)?, &candidate.pull);
         if !found.may_merge() {
             return Err(found.refusal());
         }
         let is_forced = self
-            .is_forced(viewer, repository, candidate, request, &found)
+            .is_forced(viewer, repository, candidate, request, found)
             .await?;
         if found.uses_queue() && request.refuses_queue && !is_forced {
             return Err(MergeError::QueueRequired);
@@ -298,7 +328,7 @@ impl Merger {
             (viewer, repository),
             candidate,
             request,
-            &found,
+            found,
             method,
             source,
         )
@@ -315,7 +345,8 @@ impl Merger {
         method: MergeMethod,
         source: Option<&Pending>,
     ) -> Result<Outcome> {
-        let (user, Candidate { pull, rules, view }) = (authorize(viewer, repository)?, candidate);
+        let user = authorize(viewer, repository)?;
+        let (pull, rules, view) = (&candidate.pull, &candidate.rules, &candidate.view);
         let options = &request.options;
         // A rule was evaluated for one base, so the branch must still be there.
         let base = tip(view, &pull.base_branch);
@@ -350,7 +381,10 @@ impl Merger {
                 "request",
             );
         }
-        let writer = self.writer(viewer, repository, PushOrigin::Merge).await?;
+        let subject = (viewer, repository);
+        let writer = self
+            .merge_writer(subject, candidate, found, method, Route::Direct)
+            .await?;
         self.carry_out(&writer, pull, (&intent, pack), source)
             .await?;
         Ok(Outcome::Merged(commit))

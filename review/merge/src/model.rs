@@ -5,6 +5,7 @@ use domain::{AccountId, RepositoryKey};
 use git_id::ObjectId;
 use platform_db::text_enum;
 use platform_jobs::Event;
+use review_protection::RuleOutcome;
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -74,6 +75,8 @@ impl RequirementKind {
 pub struct Requirement {
     /// Its kind.
     pub kind: RequirementKind,
+    /// The type of the rule that asks for it, if a ruleset does.
+    pub(crate) rule_type: &'static str,
     /// Whether it holds.
     pub is_met: bool,
     /// One or two sentences of plain text for users.
@@ -93,6 +96,8 @@ pub struct Requirements {
     pub may_override: bool,
     /// The names of the branch rules that have unmet items.
     pub unmet_rules: Vec<String>,
+    /// The result of each rule, for the rule suite of a merge.
+    pub(crate) outcomes: Vec<RuleOutcome>,
 }
 
 impl Requirements {

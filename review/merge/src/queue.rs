@@ -20,6 +20,7 @@ use crate::merge::{Candidate, authorize};
 use crate::pending::Pending;
 use crate::queue_refs::group_branch;
 use crate::requirements::{Purpose, list};
+use crate::suites::Route;
 use crate::{
     CheckSubject, DestroyReason, MergeError, MergeGroup, MergeGroupAction, Merger, RequirementKind,
 };
@@ -269,7 +270,10 @@ impl Merger {
             .pack(&self.state().forge, &candidate.view)
             .await?
             .ok_or(MergeError::Busy)?;
-        let writer = self.writer(&viewer, &repository, PushOrigin::Merge).await?;
+        let subject = (&viewer, &repository);
+        let writer = self
+            .merge_writer(subject, candidate, &found, row.method, Route::Queue)
+            .await?;
         self.carry_out(&writer, &candidate.pull, (&intent, pack), Some(row))
             .await
     }

@@ -28,7 +28,7 @@ pub(crate) struct Purpose {
 }
 
 impl RequirementKind {
-    fn is_overridden(self, rule: &BranchRule, person: &Person) -> bool {
+    pub(crate) fn is_overridden(self, rule: &BranchRule, person: &Person) -> bool {
         match self {
             Self::Statuses | Self::UpToDate => rule.may_skip_checks(person),
             _ => rule.may_override(person),
@@ -39,6 +39,7 @@ impl RequirementKind {
     pub(crate) fn item(self, problem: Option<String>, met: &str) -> Requirement {
         Requirement {
             kind: self,
+            rule_type: self.rule_type(),
             is_met: problem.is_none(),
             message: problem.unwrap_or_else(|| met.to_owned()),
         }
@@ -97,7 +98,7 @@ impl Merger {
         candidate: &Candidate,
         purpose: Purpose,
     ) -> Result<Requirements> {
-        let Candidate { pull, rules, view } = candidate;
+        let (pull, rules, view) = (&candidate.pull, &candidate.rules, &candidate.view);
         let inputs = Inputs::of_pull(self, (viewer, repository, pull), rules, Some(view));
         inputs.evaluate(pull, purpose).await
     }
@@ -118,7 +119,7 @@ impl Inputs<'_> {
 
     /// The one evaluator of the rules, for merges and for lists.
     #[boxed::future]
-    async fn evaluate(&self, pull: &Pull, purpose: Purpose) -> Result<Requirements> {
+    pub(crate) async fn evaluate(&self, pull: &Pull, purpose: Purpose) -> Result<Requirements> {
         let (viewer, repository, rules) = (self.viewer, self.repository, self.rules(pull));
         let lacks_key = rules
             .with_push_rulesets()
@@ -130,6 +131,7 @@ impl Inputs<'_> {
             methods: methods(repository, rules, lacks_key),
             may_override: false,
             unmet_rules: Vec::new(),
+            outcomes: Vec::new(),
         };
         if found.lacks(RequirementKind::Open) {
             found
@@ -163,6 +165,7 @@ impl Inputs<'_> {
         let mut overrides_all = has_rules;
         for rule in rules.with_push_rulesets() {
             let items = self.rule_items(pull, rule, method, lacks_key).await?;
+            found.add_outcomes(rule, &items, &person, method);
             found
                 .unmet_rules
                 .extend(items.iter().any(|item| !item.is_met).then(|| rule.label()));

@@ -238,6 +238,7 @@ impl Inputs<'_> {
         runs.retain(|run| workflows.contains(&run.workflow));
         Ok(Vec::from_iter(runs.iter().map(|run| Requirement {
             kind: RequirementKind::Statuses,
+            rule_type: "workflows",
             is_met: run.state == RunState::Passed,
             message: format!("The {}.", run.describe()),
         })))

@@ -9,6 +9,7 @@
 //!   [`BranchSettings::may_merge`], [`BranchSettings::counts_review`] and their like decide.
 //! * [`BranchSettings::required_checks`] compares a commit's statuses with the required ones.
 //! * [`Protection::pull_violations`] applies the rules for commits and their files to pull requests.
+//! * [`RuleSuites`] lists what the rules said about past pushes and merges.
 
 mod api;
 mod branch;
@@ -34,6 +35,7 @@ mod selection;
 mod settings;
 mod source;
 mod store;
+mod suites;
 mod summary;
 
 use std::sync::Arc;
@@ -43,6 +45,7 @@ use axum::Router;
 use domain::accounts::OwnedData;
 use domain::repositories::PurgeStep;
 use domain::{DbError, Repository};
+use frontend_core::content_purge::ContentPurgeStep;
 use frontend_core::routing::ApiRouter;
 use frontend_core::setup::RepositorySetup;
 use frontend_core::{AppState, Asset, Module, NavigationEntry};
@@ -64,6 +67,7 @@ pub use ruleset::{
     Enforcement, RequiredWorkflow, Ruleset, RulesetEditor, RulesetKind, RulesetSource, Target,
 };
 pub use settings::BranchSettings;
+pub use suites::{MergeOutcomes, RuleOutcome, RuleSuite, RuleSuites, SuiteFilter};
 pub use summary::RuleSummary;
 
 use crate::store::{Purpose, RuleStore};
@@ -167,11 +171,11 @@ impl Module for Protection {
     }
 
     fn api_routes(&self) -> ApiRouter {
-        api::routes()
+        api::routes().merge(suites::api_routes())
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes()
+        pages::routes().merge(suites::page_routes())
     }
 
     fn push_checks(&self) -> Vec<Arc<dyn PushCheck>> {
@@ -183,7 +187,18 @@ impl Module for Protection {
     }
 
     fn purge_steps(&self) -> Vec<Arc<dyn PurgeStep>> {
-        vec![Arc::new(store::Purge(self.store.db.clone()))]
+        vec![
+            Arc::new(store::Purge(self.store.db.clone())),
+            Arc::new(suites::Purge(self.store.db.clone())),
+        ]
+    }
+
+    fn content_purge_steps(&self) -> Vec<Arc<dyn ContentPurgeStep>> {
+        vec![Arc::new(suites::ContentPurge(self.state.forge.clone()))]
+    }
+
+    fn register_jobs(&self, registry: &mut platform_jobs::Registry) {
+        suites::schedule_expiry(registry, &self.store.db);
     }
 
     fn owned_data(&self) -> Vec<OwnedData> {
@@ -199,7 +214,9 @@ impl Module for Protection {
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {
-        pages::navigation()
+        let mut entries = pages::navigation();
+        entries.extend(suites::navigation());
+        entries
     }
 
     fn assets(&self) -> Vec<Asset> {

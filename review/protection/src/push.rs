@@ -7,13 +7,14 @@ use async_trait::async_trait;
 use frontend_core::AppState;
 use git_id::{ObjectId, RefName};
 use git_pack::Objects;
-use git_serve::RefCommand;
+use git_serve::{RefCommand, RefSnapshot};
 use git_store::{
     CheckError, IncomingPush, NewCommits, PushCheck, PushOrigin, Verdict, View, is_checked_ref,
 };
 use tokio::sync::OnceCell;
 
 use crate::store::{Purpose, RuleStore};
+use crate::suites::Recorder;
 use crate::{Attempt, Evaluation, Evaluator, History, Ruleset, Target};
 
 /// Enforces the rules. The state owns its push checks, so the reference is weak.
@@ -48,13 +49,16 @@ impl PushCheck for Enforcer {
             history: &history,
         };
         let evaluator = Evaluator::new(&state, attempt);
+        let mut suites = Recorder::of_push(push);
         for (update, verdict) in push.updates.iter().zip(&mut verdicts) {
             let evaluations = evaluator.evaluate(&rulesets, update).await?;
+            suites.add(update, &evaluations);
             match evaluations.iter().find(|it| it.refuses()) {
                 Some(refusing) => *verdict = Verdict::Deny(refusing.details.clone()),
                 None => report_overrides(push, update, &evaluations),
             }
         }
+        suites.finish(&state.forge);
         Ok(verdicts)
     }
 }
@@ -143,9 +147,20 @@ impl History for PushHistory<'_> {
         let Some(view) = self.view().await? else {
             return Ok(Vec::new());
         };
-        let covered = view.refs().beginning_with(ruleset.target.prefix()).iter();
-        let covered = covered.filter(|it| ruleset.covers(&it.name, default_branch));
-        let default = view.refs().head_id().into_iter();
-        Ok(default.chain(covered.map(|it| it.id)).collect())
+        Ok(ruleset.accepted_tips(view.refs(), default_branch))
+    }
+}
+
+impl Ruleset {
+    /// Finds the [accepted tips](History::accepted_tips) among some refs.
+    pub(crate) fn accepted_tips(
+        &self,
+        refs: &RefSnapshot,
+        default_branch: Option<&str>,
+    ) -> Vec<ObjectId> {
+        let covered = refs.beginning_with(self.target.prefix()).iter();
+        let covered = covered.filter(|it| self.covers(&it.name, default_branch));
+        let default = refs.head_id().into_iter();
+        default.chain(covered.map(|it| it.id)).collect()
     }
 }

@@ -11,6 +11,7 @@ mod organization;
 mod packages;
 mod ref_history;
 mod repository;
+mod rule_suites;
 mod rules;
 mod statistics;
 
@@ -38,6 +39,7 @@ pub fn routes(
         .merge(packages::routes().with(Arc::clone(registry)))
         .merge(ref_history::routes())
         .merge(repository::routes())
+        .merge(rule_suites::routes())
         .merge(rules::routes().with(protection.clone()))
         .merge(statistics::routes())
 }

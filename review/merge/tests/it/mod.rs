@@ -16,6 +16,7 @@ mod signing;
 mod squash;
 mod stack_property;
 mod stacks;
+mod suites;
 
 use std::ops::Deref;
 use std::sync::{Arc, Mutex};

@@ -28,6 +28,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         ("rules", upgrade::REPOSITORY_RULES),
         ("rules of organisations", upgrade::ORGANIZATION_RULES),
         ("rulesets", RULESETS),
+        ("rule suites", crate::suites::TABLE),
     ],
 };
 

@@ -8,6 +8,7 @@ mod rules;
 mod ruleset_pages;
 mod rulesets;
 mod statuses;
+mod suites;
 mod upgrade;
 
 use std::sync::{Arc, OnceLock};
