@@ -22,7 +22,7 @@ const MAX_RENEWALS: u32 = 3;
 #[derive(Clone, Debug, boxed::ThreadSafe)]
 pub struct Db {
     storage: Arc<dyn Storage>,
-    runtime: Runtime,
+    runtime: Arc<Runtime>,
     point: ReadPoint,
     pub(crate) sequence: Arc<crate::ids::Sequence>,
     notifications: Arc<OwnNotifications>,
@@ -35,7 +35,7 @@ impl Db {
     pub fn new(storage: Arc<dyn Storage>, runtime: Runtime) -> Self {
         Self {
             storage,
-            runtime,
+            runtime: Arc::new(runtime),
             sequence: Arc::default(),
             notifications: Arc::default(),
             skew: Arc::default(),

@@ -111,9 +111,9 @@ impl Forge {
             leases: Leases::new(db.clone()),
             push_certificates: PushCertificates::new(db.clone()),
             properties: Properties::new(db.clone())
-                .with_rules(ProtectedBranches(repositories.clone())),
+                .with_rules(ProtectedBranches(Arc::new(repositories.clone()))),
             statuses: Statuses::new(db.clone()),
-            protected_branches: ProtectedBranches(repositories.clone()),
+            protected_branches: ProtectedBranches(Arc::new(repositories.clone())),
             repositories,
             blobs,
             db,

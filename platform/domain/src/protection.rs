@@ -2,6 +2,7 @@
 //! keeps and enforces the rules.
 
 use std::fmt::Debug;
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use platform_db::DbError;
@@ -128,7 +129,7 @@ pub trait ProtectionSource: Debug + Send + Sync {
 
 /// The protected branches of all repositories. Cheap to clone.
 #[derive(Clone, Debug)]
-pub struct ProtectedBranches(pub(crate) Repositories);
+pub struct ProtectedBranches(pub(crate) Arc<Repositories>);
 
 impl ProtectedBranches {
     /// Sets the source for all clones of this service. Only the first call has an effect.

@@ -144,10 +144,8 @@ impl<'a> Step<'a> {
             wake: None,
         };
         let Some(repository) = repository.filter(|_| !step.workflows.is_empty()) else {
-            step.cancel(
-                2,
-                "The repository was deleted, or the workflow cannot be read any more.",
-            );
+            let reason = "The repository was deleted, or the workflow cannot be read any more.";
+            step.cancel(2, reason);
             return Ok(step);
         };
         let scopes = [

@@ -195,8 +195,11 @@ async fn no_protocol_serves_a_client_outside_the_allow_list() {
         let error = list_refs(key);
         assert!(error.contains("IP allow list does not include"), "{error}");
     }
+    Box::pin(check_administrator(&fixture, &member)).await;
+}
 
-    // The list binds an administrator too, who alone can lift it from outside.
+/// The list binds an administrator too, who alone can lift it from outside.
+async fn check_administrator(fixture: &Fixture, member: &str) {
     let administrator = fixture
         .token(
             ADMINISTRATOR,
@@ -205,12 +208,12 @@ async fn no_protocol_serves_a_client_outside_the_allow_list() {
         .await;
     let read = || get("/api/v1/repos/@/@-app");
     assert_eq!(fixture.send(read(), &administrator).await.status, 403);
-    assert_eq!(fixture.send(set_list(&[]), &member).await.status, 403);
+    assert_eq!(fixture.send(set_list(&[]), member).await.status, 403);
     assert_eq!(
         fixture.send(set_list(&[]), &administrator).await.status,
         200
     );
-    assert_eq!(fixture.send(read(), &member).await.status, 200);
+    assert_eq!(fixture.send(read(), member).await.status, 200);
     let log = fixture
         .send(get("/api/v1/admin/audit"), &administrator)
         .await;

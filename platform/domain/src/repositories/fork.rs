@@ -100,13 +100,9 @@ impl Repositories {
         let key = RepositoryKey::random(random);
         // A whole network of forks lives in one slot.
         let storage = RepositoryId::in_slot(from.slot(), random);
-        let (creator, grant) = creator_in(&namespace);
+        let ((creator, grant), policies) = (creator_in(&namespace), &self.policies);
         let visibility = match from.owner.visibility {
-            Visibility::Public => {
-                self.policies
-                    .narrow(&namespace.owner, from.visibility)
-                    .await?
-            }
+            Visibility::Public => policies.narrow(&namespace.owner, from.visibility).await?,
             _ => RepositoryVisibility::Private,
         };
         let fork = Repository {

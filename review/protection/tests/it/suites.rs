@@ -59,7 +59,10 @@ async fn the_page_shows_what_passed_failed_and_was_bypassed() {
         results,
         ["pass pass", "pass fail", "fail fail", "bypass bypass"]
     );
+    Box::pin(check_insights(&project, &trial)).await;
+}
 
+async fn check_insights(project: &Project, trial: &str) {
     let (own, of_organization) = (
         "/acme/app/settings/rule-insights",
         "/org/acme/settings/rule-insights",

@@ -49,7 +49,7 @@ alice DELETE $schema/PCI => 204
 alice PUT $schema/pci {"value_type":"string"} => 200
 - GET $app => 200; /*/property_name = Tier stack
 "#;
-    acme().await.run(requests).await;
+    Box::pin(acme()).await.run(requests).await;
 }
 
 #[tokio::test]
@@ -78,5 +78,5 @@ alice PATCH /repos/acme/app {"description":"New","custom_properties":{"tier":"lo
 alice PATCH $all {"properties":[]} => 422; body has 1 to 30
 alice POST /user/repos {"name":"own","custom_properties":{"tier":"low"}} => 422; body has has not defined it
 "#;
-    acme().await.run(requests).await;
+    Box::pin(acme()).await.run(requests).await;
 }

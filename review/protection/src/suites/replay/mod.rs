@@ -95,13 +95,15 @@ impl Editor {
     }
 }
 
+/// A pusher, with the repository as it was loaded for them.
+type Pusher = Arc<(Viewer, Repository)>;
+
 /// The state of one replay.
 struct Run<'a> {
     state: &'a AppState,
     draft: [Arc<Ruleset>; 1],
     report: Replay,
-    /// The pushers, each with the repository as it was loaded for them.
-    actors: HashMap<(RepositoryKey, Option<AccountId>), Arc<(Viewer, Repository)>>,
+    actors: HashMap<(RepositoryKey, Option<AccountId>), Pusher>,
 }
 
 impl Run<'_> {
