@@ -90,10 +90,12 @@ impl Scan<'_> {
             let mut visit = |change: &FileChange| files.visit(change);
             self.new.visit_changes(commit, self.cancel, &mut visit)?;
         }
-        // A large file that only moves adds nothing to the repository.
+        // A large file that only moves adds nothing to the repository. A submodule can name any id without having its content.
         if !files.large.is_empty() {
             self.new.visit_changes(commit, self.cancel, &mut |change| {
-                if let Some(before) = &change.before {
+                if let Some(before) = &change.before
+                    && before.mode != Mode::Submodule
+                {
                     files.large.remove(&before.id);
                 }
                 Ok(ControlFlow::Continue(()))

@@ -90,6 +90,7 @@ large 1048576 >edge; save APP-1 | heads/topic/1 |
 large 1048577 >big; save APP-1; git rev-parse HEAD; rm big; save APP-2 | heads/topic/2 | "Policy" limits files to 1 MiB (max_file_size), but commit $C adds or changes big (1.0 MiB); leave the file out, or store it with Git LFS (with git: rebase -i
 git mv old/large moved; save APP-1 | heads/topic/3 |
 echo x >>old/large; save APP-1 | heads/topic/4 | old/large
+large 1048578 >big; git update-index --add --cacheinfo "160000,$(git hash-object big),link"; git commit -qm APP-1; git update-index --force-remove link; save APP-2 | heads/topic/21 | adds or changes big
 mkdir -p Secret/a; echo x >Secret/a/b; save APP-1; git rev-parse HEAD | heads/topic/5 | (file_path_restriction), but commit $C adds or changes Secret/a/b
 rm secret/old; save APP-1 | heads/topic/6 | deletes secret/old; keep the file
 echo x >"$(printf 'caf\351.EXE')"; save APP-1 | heads/topic/7 | (file_extension_restriction)
