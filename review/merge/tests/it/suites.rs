@@ -5,20 +5,23 @@ use serde_json::{Value, json};
 
 use crate::review_merge::World;
 
-/// Stores a ruleset that would require two approvals and a check for `main`.
+/// Stores a ruleset that would require two approvals, a check and a workflow for `main`.
 async fn add_trial(world: &World) {
+    let key = world.repository().await.key;
+    let workflow = json!({ "repository_id": key, "path": ".github/workflows/scan.yml" });
     let document = json!({
         "name": "Trial", "target": "branch", "enforcement": "evaluate",
         "conditions": { "ref_name": { "include": ["refs/heads/main"] } },
         "rules": [
             { "type": "pull_request", "parameters": { "required_approving_review_count": 2 } },
             { "type": "required_status_checks", "parameters": { "required_status_checks": [{ "context": "ci" }] } },
+            { "type": "workflows", "parameters": { "workflows": [workflow] } },
         ],
     });
     let insert = sql!(
         "INSERT INTO rulesets (id, repository_id, organization_id, kind, name, enforcement, priority, document, bypass, \
          created, updated, revision) VALUES (7, $1, 0, 'ruleset', 'Trial', 'evaluate', 1, $2, '{}', 0, 0, 1)",
-        world.repository().await.key,
+        key,
         document.to_string()
     );
     world
@@ -46,6 +49,7 @@ async fn suites(world: &World, number: u64) -> Vec<String> {
         .unwrap();
     let describe = |(result, with_trials, outcomes): (String, String, String)| {
         let outcomes: Vec<Value> = serde_json::from_str(&outcomes).unwrap();
+        assert!(outcomes.iter().all(|it| it["rule_type"] != "workflows"));
         let violated = outcomes.iter().filter(|it| it["result"] != "pass");
         let mut names =
             Vec::from_iter(violated.map(|it| format!("{}:{}", it["name"], it["rule_type"])));

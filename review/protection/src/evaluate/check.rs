@@ -89,7 +89,12 @@ impl Check<'_> {
         let is_writer =
             ruleset.kind != RulesetKind::BranchRule || evaluator.person().await?.may_write();
         let rules = Vec::from_iter(ruleset.rules.iter().flat_map(|it| it.expand(is_writer)));
+        let is_tried_merge = !ruleset.is_active() && evaluator.attempt.origin == PushOrigin::Merge;
         for rule in &rules {
+            // Only an active ruleset starts its workflows, so this rule has no result.
+            if is_tried_merge && matches!(rule, RulesetRule::Workflows(_)) {
+                continue;
+            }
             let mut evaluation = Evaluation {
                 ruleset: Arc::clone(ruleset),
                 rule_type: rule.name(),
