@@ -25,6 +25,8 @@ const TIME_LIMIT: Duration = Duration::from_secs(40 * 60);
 const LONG_TIME_LIMIT: Duration = Duration::from_secs(3 * 3600);
 /// The most binaries at a time. Each also runs one test per core.
 const MAX_JOBS: usize = 4;
+/// The modules of `devflow/cli` that follow `TEST_DATABASE`. The others start servers with a database of their own choice.
+const CLI_ON_POSTGRES: [&str; 3] = ["backups", "github", "site_settings"];
 
 /// The tests to run in each binary.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -142,6 +144,9 @@ impl<'a> Job<'a> {
 
     fn arguments(&self) -> io::Result<Vec<String>> {
         let (prefix, given) = (&self.binary.prefix, &self.options.test_arguments);
+        if self.options.postgres && given.is_empty() && self.binary.name == "devflow/cli" {
+            return Ok(CLI_ON_POSTGRES.map(|it| format!("{it}::")).into());
+        }
         if prefix.is_empty() || given.is_empty() {
             return Ok(given.clone());
         }
@@ -222,5 +227,29 @@ impl<'a> Job<'a> {
         }
         let failures = &output[output.find("\nfailures:\n").unwrap_or(0)..];
         format!("{failures}\nfull output: {}\n", self.log.display())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn every_module_of_the_cli_tests_that_follows_the_database_runs_on_postgres() {
+        let root = Path::new("../devflow/tests/cli");
+        let mut modules = BTreeSet::new();
+        for file in crate::files::list(root).unwrap() {
+            let code = fs::read_to_string(&file).unwrap_or_default();
+            if ["TEST_DATABASE", "TestForge", "storage()"]
+                .iter()
+                .any(|it| code.contains(it))
+            {
+                let module = file.strip_prefix(root).unwrap().iter().next().unwrap();
+                modules.insert(module.to_string_lossy().replace(".rs", ""));
+            }
+        }
+        assert_eq!(Vec::from_iter(modules), CLI_ON_POSTGRES);
     }
 }
