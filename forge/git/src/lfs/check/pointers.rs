@@ -58,9 +58,14 @@ pub(super) async fn refusals(
     if missing.is_empty() {
         return Ok(allowed);
     }
-    // A repository is hidden while the server copies a template into it, with the objects that there are.
-    let repositories = &forge.repositories;
-    if !push.is_preview() && repositories.by_key(push.repository.key).await?.is_none() {
+    let (repositories, target) = (&forge.repositories, push.repository);
+    let is_exempt = match push.is_preview() {
+        // Uploading the objects has created the repository, against which the push is checked next.
+        true => (repositories.find(&target.owner.name, &target.name).await?).is_some(),
+        // A repository is hidden while the server copies a template into it, with the objects that there are.
+        false => repositories.by_key(target.key).await?.is_none(),
+    };
+    if is_exempt {
         return Ok(allowed);
     }
     let is_edit = push.edited.has_changes;
