@@ -124,7 +124,7 @@ async fn jobs_wait_without_using_an_attempt_and_backups_run() {
         ))]
     });
     let forge = builder.start().await;
-    let (db, paused, other) = (&forge.forge.db, 7, 8);
+    let (db, paused, other) = (&forge.frontend().state().forge.db, 7, 8);
     switch(db, SITE, true).await;
     switch(db, paused, true).await;
     let mut batch = Batch::new();

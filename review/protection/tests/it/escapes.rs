@@ -27,7 +27,7 @@ async fn required_checks_keep_a_branch_from_being_rewound() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_owner_cannot_rename_transfer_or_delete_its_way_out_of_a_ruleset() {
     let (project, _) = start_site(TestForge::builder()).await;
-    let (site, forge) = (&project.forge, &project.forge.forge);
+    let (site, forge) = (&project.forge, &project.forge.frontend().state().forge);
     let app = forge
         .repositories
         .find("acme", "app")
