@@ -112,7 +112,8 @@ impl Form {
             ("input", kind) if kind != "file" => typed(value(tag)),
             ("textarea", _) => {
                 let (_, text) = tag.split_once('>').unwrap();
-                typed(unescape(text.strip_prefix('\n').unwrap_or(text)).replace('\n', "\r\n"))
+                let text = unescape(text.strip_prefix('\n').unwrap_or(text));
+                typed(text.replace("\r\n", "\n").replace('\n', "\r\n"))
             }
             ("select", _) => {
                 let inside = following
