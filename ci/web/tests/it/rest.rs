@@ -84,7 +84,7 @@ async fn runs_and_jobs_are_listed_and_filtered() {
         bob GET /repos/bob/own/actions/runs/$one => 404
         bob GET /repos/bob/own/actions/jobs/$build/logs => 404
     "#;
-    play(site, &variables, lines).await;
+    Box::pin(play(site, &variables, lines)).await;
 }
 
 #[tokio::test]
@@ -136,11 +136,11 @@ async fn lists_of_owners_have_only_readable_repositories() {
         bob DELETE /repos/bob/own => 204
         carol GET /admin/actions/jobs => 200 {"total_count":3}
     "#;
-    play(
+    Box::pin(play(
         site,
         &[("team", team.to_string()), ("narrow", narrow)],
         lines,
-    )
+    ))
     .await;
 }
 
@@ -184,11 +184,11 @@ async fn runs_are_run_again_cancelled_and_deleted() {
         alice GET $A/runs/$other => 404
     "#;
     let variables = [("run", run.id.0), ("other", other.id.0), ("build", build.0)];
-    play(
+    Box::pin(play(
         site,
         &variables.map(|(name, id)| (name, id.to_string())),
         lines,
-    )
+    ))
     .await;
 }
 
@@ -243,7 +243,7 @@ async fn only_people_approve_runs_and_deployments() {
         bob GET $A/jobs?status=failure => 200 {"jobs":[{"message":"The deployment to production was rejected."}]}
     "#;
     let db = site.engine.db.clone();
-    play(site, &variables, lines).await;
+    Box::pin(play(site, &variables, lines)).await;
     let query = sql!("SELECT count(*) FROM audit_events WHERE action = 'ci.run.approve'");
     assert_eq!(db.fetch_one::<u64>(query).await.unwrap(), 1);
 }
@@ -264,5 +264,5 @@ async fn a_deployment_without_a_remaining_reviewer_is_blocked_and_says_why() {
         jobs
         alice GET $A/runs/$pending => 200 Deployments are blocked
     "#;
-    play(site, &variables, lines).await;
+    Box::pin(play(site, &variables, lines)).await;
 }

@@ -167,7 +167,7 @@ async fn no_protocol_serves_a_client_outside_the_allow_list() {
             &sandbox,
             &format!("ssh-keygen -q -t ed25519 -N '' -f {name}; cat {name}.pub"),
         );
-        let key = json!({ "title": name, "key": key, "read_only": true });
+        let key = json!({ "title": name, "key": key, "read_only": name == "deploy" });
         fixture
             .call(&member, &format!("POST {parent}/keys"), key)
             .await;
