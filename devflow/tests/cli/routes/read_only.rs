@@ -136,6 +136,11 @@ async fn a_read_only_site_or_owner_refuses_every_change() {
     let read = async || {
         let mut bodies = read_all(fixture, token).await;
         bodies.retain(|url, _| !VOLATILE.iter().any(|it| url.contains(it)));
+        for body in bodies.values_mut() {
+            // Storage maintenance goes on, and changes the size of a repository.
+            let fields = body.split(',').filter(|it| !it.starts_with(r#""size":"#));
+            *body = Vec::from_iter(fields).join(",");
+        }
         bodies
     };
 
