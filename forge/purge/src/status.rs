@@ -29,7 +29,7 @@ pub(crate) const OUT_OF_REACH: [&str; 6] = [
     "On PostgreSQL, deleted rows until its vacuum reuses their space, and its own logs and archives",
 ];
 
-/// What to do about the readers that a purge waits for.
+/// The advice on the readers that a purge waits for.
 const READER_ADVICE: &str = "The purge ends after these requests and jobs, which may still store a copy. \
     If one is stuck, a site administrator can end it by restarting its frontend.";
 
@@ -73,7 +73,7 @@ pub(crate) struct PurgeObstacles {
     pub(crate) frontend_count: u64,
     /// Those requests and jobs: the oldest of each frontend and repository.
     pub(crate) readers: Vec<PurgeReader>,
-    /// What an administrator can do about them.
+    /// The advice for an administrator.
     pub(crate) advice: Option<String>,
     /// The storage nodes that have not erased the content.
     pub(crate) nodes: Vec<u64>,

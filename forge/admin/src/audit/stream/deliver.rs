@@ -48,7 +48,7 @@ impl Job for Watch {
     const NAME: &'static str = "audit.watch_streams";
     const MAX_ATTEMPTS: u32 = u32::MAX;
 
-    /// It serves all streams, whoever has set one up.
+    /// It serves all streams, regardless of their creators.
     fn owner(&self) -> Option<Statement> {
         Some(sql!("SELECT CAST(0 AS BIGINT)"))
     }

@@ -116,7 +116,7 @@ impl AuditStreamSettings {
             let is_free = name.is_ok_and(|name| !RESERVED_HEADERS.contains(&name.as_str()));
             let rule = "use the name of a header for credentials, such as Authorization";
             require(is_free && header.len() <= HEADER_BYTES, "header", rule)?;
-            // Whoever changes the address must not receive a secret that they do not know.
+            // A user who changes the address must not receive a secret that they do not know.
             let keeps_secret = secret_url.is_some_and(|old| origin(old) == origin(&url));
             let rule = "enter the secret for this server, or leave the header's name empty";
             require(keeps_secret || !secret.is_empty(), "secret", rule)?;

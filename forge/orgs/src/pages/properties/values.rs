@@ -21,7 +21,7 @@ use maud::html;
 use super::{FORM_BYTES, TITLE};
 use crate::pages::components::with_status;
 
-/// What the page shows. An empty field stands for the default, so `values` has no defaults.
+/// The content of the page. An empty field stands for the default, so `values` has no defaults.
 struct State {
     editor: Editor,
     definitions: Vec<Definition>,

@@ -42,7 +42,7 @@ pub(super) fn look_up(all: &BTreeMap<i64, Counterpart>, id: &Value) -> (String, 
 #[derive(Default)]
 pub(super) struct Split {
     pub(super) parts: Vec<Part>,
-    /// What cannot even be sent, with the reason. An id of the source would name something else here.
+    /// The parts that cannot be sent, with the reason. An id of the source would name something else here.
     pub(super) losses: Vec<(String, &'static str)>,
 }
 
