@@ -1,6 +1,5 @@
 //! Push rules for the commits of pull requests.
 
-use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
@@ -13,7 +12,7 @@ use git_store::{NewCommits, NewCommitsError, View, is_checked_ref};
 use super::PushRule;
 use super::offence::Offence;
 use super::scan::Scan;
-use super::signatures::{find_unverified, needs_signatures};
+use super::signatures::Signatures;
 use crate::{EffectiveRules, Protection, ProtectionError, RuleId, Ruleset, Target};
 
 /// A rule that a commit of a pull request breaks.
@@ -93,13 +92,13 @@ impl Part {
     fn offences(
         &self,
         new: &NewCommits,
-        unverified: &HashSet<ObjectId>,
+        signatures: &Signatures,
         cancel: &AtomicBool,
     ) -> Result<Vec<Option<Arc<Offence>>>, ReadError> {
         let scan = Scan {
             new,
             values: &[self.head],
-            unverified,
+            signatures,
             is_merge: false,
             cancel,
         };
@@ -111,11 +110,11 @@ impl Part {
     fn violations(
         &self,
         new: &NewCommits,
-        unverified: &HashSet<ObjectId>,
+        signatures: &Signatures,
         refs: &RefSnapshot,
         cancel: &AtomicBool,
     ) -> Result<Vec<PullViolation>, NewCommitsError> {
-        let all = self.offences(new, unverified, cancel)?;
+        let all = self.offences(new, signatures, cancel)?;
         let mut unseen = all.clone();
         if self.is_for_pushes && all.iter().any(Option::is_some) {
             let checked = refs.refs().iter().filter(|it| is_checked_ref(&it.name));
@@ -124,7 +123,7 @@ impl Part {
                 known = vec![self.head];
             }
             let new = NewCommits::between(new.objects().clone(), &[self.head], &known, cancel)?;
-            unseen = self.offences(&new, unverified, cancel)?;
+            unseen = self.offences(&new, signatures, cancel)?;
         }
         let mut violations = Vec::new();
         for (index, (any, unseen)) in all.into_iter().zip(unseen).enumerate() {
@@ -162,8 +161,7 @@ impl Protection {
         view: &View,
         pulls: &[([ObjectId; 2], &EffectiveRules)],
     ) -> Result<Vec<Vec<PullViolation>>, ProtectionError> {
-        let (mut all, mut parts, mut signed) =
-            (vec![Vec::new(); pulls.len()], Vec::new(), Vec::new());
+        let (mut all, mut parts) = (vec![Vec::new(); pulls.len()], Vec::new());
         for (index, (range, rules)) in pulls.iter().enumerate() {
             for part in split(index, *range, rules, view.refs()) {
                 let (head, known) = (part.head, part.known.clone());
@@ -175,21 +173,20 @@ impl Protection {
                         it.cancel,
                     ))
                 });
-                match find.await?.map(Arc::new) {
-                    Ok(new) => {
-                        signed.extend(needs_signatures(&part.rules).then(|| Arc::clone(&new)));
-                        parts.push((Arc::new(part), new));
-                    }
+                match find.await? {
+                    Ok(new) => parts.push((Arc::new(part), new)),
                     Err(cause) => all[index].extend(part.unchecked(&cause)),
                 }
             }
         }
-        let unverified = Arc::new(find_unverified(&self.state, viewer, &signed).await?);
+        let histories =
+            Vec::from_iter(parts.iter().map(|(part, new)| (new, part.rules.as_slice())));
+        let signatures = Arc::new(Signatures::verify(&self.state, viewer, &histories).await?);
         for (part, new) in parts {
-            let (own, unverified, refs) =
-                (Arc::clone(&part), Arc::clone(&unverified), view.snapshot());
+            let (own, signatures, refs) =
+                (Arc::clone(&part), Arc::clone(&signatures), view.snapshot());
             let scan = view
-                .run(move |it| within_limits(own.violations(&new, &unverified, &refs, it.cancel)));
+                .run(move |it| within_limits(own.violations(&new, &signatures, &refs, it.cancel)));
             let found = scan.await?.unwrap_or_else(|cause| part.unchecked(&cause));
             all[part.pull].extend(found);
         }

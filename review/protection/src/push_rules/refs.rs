@@ -3,7 +3,6 @@
 //! All push rulesets share one pass over the commits that are new to the repository. A branch or tag ruleset has a pass
 //! for the new refs that it covers, and one for each branch that moves.
 
-use std::collections::HashSet;
 use std::slice;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,7 +15,7 @@ use runtime::run_blocking;
 use tokio::sync::Mutex;
 
 use super::scan::{Offences, Scan};
-use super::signatures::{find_unverified, needs_signatures};
+use super::signatures::Signatures;
 use super::{PushRule, Test};
 use crate::evaluate::{Check, Violation};
 use crate::ruleset::RulesetRule;
@@ -190,16 +189,13 @@ impl Check<'_> {
         let is_merge = self.evaluator.attempt.origin == PushOrigin::Merge;
         let each = Vec::from_iter(rulesets.iter().map(|it| it.commit_rules()));
         let rules = each.concat();
-        let unverified = match needs_signatures(&rules) {
-            true => find_unverified(state, actor, slice::from_ref(&new)).await?,
-            false => HashSet::new(),
-        };
+        let signatures = Signatures::verify(state, actor, &[(&*new, rules.as_slice())]).await?;
         let objects = new.objects().clone();
         let run = move |cancel: &AtomicBool| {
             let scan = Scan {
                 new: &new,
                 values: &values,
-                unverified: &unverified,
+                signatures: &signatures,
                 is_merge,
                 cancel,
             };

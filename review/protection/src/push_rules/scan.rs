@@ -16,6 +16,7 @@ use git_store::{NewCommit, NewCommits};
 use regex::Regex;
 
 use super::offence::{Offence, Problem};
+use super::signatures::Signatures;
 use super::{PushRule, Test};
 use crate::limits::MOVED_LARGE_FILES;
 
@@ -27,8 +28,7 @@ pub(super) struct Scan<'a> {
     pub(super) new: &'a NewCommits,
     /// The values of the refs that `new` was found for, in the order of its tips.
     pub(super) values: &'a [ObjectId],
-    /// The commits without a verified signature, if a rule requires signatures.
-    pub(super) unverified: &'a HashSet<ObjectId>,
+    pub(super) signatures: &'a Signatures,
     /// Whether the site merges a pull request.
     pub(super) is_merge: bool,
     pub(super) cancel: &'a AtomicBool,
@@ -105,13 +105,17 @@ impl Scan<'_> {
         for (rule, problem) in rules.iter().zip(&mut problems) {
             *problem = match &rule.test {
                 Test::Signatures => self
+                    .signatures
                     .unverified
                     .contains(&commit.id)
                     .then_some(Problem::Commit),
                 Test::LinearHistory => (commit.parents.len() > 1).then_some(Problem::Commit),
                 Test::Message(_) | Test::Author(_) | Test::Committer(_) => {
                     if texts.is_none() {
-                        texts = Some(Texts::read(self.new.objects(), commit)?);
+                        // A site without an encryption key does not sign its merges.
+                        let is_of_site =
+                            self.is_merge || self.signatures.of_site.contains(&commit.id);
+                        texts = Some(Texts::read(self.new.objects(), commit, is_of_site)?);
                     }
                     texts
                         .as_ref()
@@ -255,31 +259,32 @@ struct Texts {
     message: String,
     author: String,
     committer: String,
-    /// Whether git or the site wrote the message, for a merge or for a repository's first commit.
+    /// Whether the site wrote the message, for a merge or for a repository's first commit.
     is_generated: bool,
 }
 
 impl Texts {
-    fn read(objects: &Objects, commit: &NewCommit) -> Result<Self, ReadError> {
+    fn read(objects: &Objects, commit: &NewCommit, is_of_site: bool) -> Result<Self, ReadError> {
         let id = commit.id;
         let read = read_decoded_commit(objects, &id)?;
         let read = read.ok_or(ReadError::Missing { id, referrer: None })?;
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim_end().to_owned();
         let message = text(&read.message);
         Ok(Self {
-            is_generated: match commit.parents.len() {
-                0 => message == "Initial commit",
-                1 => false,
-                _ => message.starts_with("Merge "),
-            },
+            is_generated: is_of_site
+                && match commit.parents.len() {
+                    0 => message == "Initial commit",
+                    1 => false,
+                    _ => message.starts_with("Merge "),
+                },
             message,
             author: text(&read.author.email),
             committer: text(&read.committer.email),
         })
     }
 
-    /// What users did not choose, a generated message and the address that the site puts into a merge, need not match a
-    /// required pattern. A forbidden pattern always applies.
+    /// A generated message, and the address that the site puts into a merge, need not match a required pattern, because
+    /// users do not choose them. A forbidden pattern always applies.
     fn check(&self, test: &Test, is_merge: bool) -> Option<Problem> {
         let is_given =
             |address: &str| (self.is_generated || is_merge) && address.ends_with(NO_REPLY_SUFFIX);

@@ -101,8 +101,10 @@ echo x >ääääääääääääääääääää; echo y >>old/a-path-that-is-to
 echo x >twenty-one-characters; save APP-1 | heads/topic/12 | (max_file_path_length)
 save 'No ticket'; git rev-parse HEAD | heads/topic/13 | (commit_message_pattern), but commit $C has "No ticket"; change the message (with git: commit --amend)
 git -c i18n.commitEncoding=ISO-8859-1 commit -q --allow-empty -m "$(printf '\304nderung-1')" | heads/topic/14 |
-save APP-1; side=$(git rev-parse HEAD); git checkout -q HEAD~; git merge -q --no-ff --no-edit $side | heads/topic/15 |
-save APP-1; side=$(git rev-parse HEAD); git checkout -q HEAD~; git merge -q --no-ff --no-commit $side; echo x >a.exe; save 'Merge it' | heads/topic/16 | a.exe
+save APP-1; side=$(git rev-parse HEAD); git checkout -q HEAD~; git merge -q --no-ff --no-edit $side | heads/topic/15 | (commit_message_pattern)
+save APP-1; side=$(git rev-parse HEAD); git checkout -q HEAD~; git merge -q --no-ff -m 'Merge APP-1' $side | heads/topic/15 |
+git checkout -q --orphan root; git rm -qrf .; save 'Initial commit' | heads/topic/22 | has "Initial commit"
+save APP-1; side=$(git rev-parse HEAD); git checkout -q HEAD~; git merge -q --no-ff --no-commit $side; echo x >a.exe; save APP-1 | heads/topic/16 | a.exe
 GIT_AUTHOR_EMAIL=bob@home.example; save APP-1 | heads/topic/17 | (commit_author_email_pattern)
 GIT_AUTHOR_EMAIL=Bob@Example.ORG; save APP-1 | heads/topic/18 |
 GIT_COMMITTER_EMAIL=root@localhost; save APP-1 | heads/topic/19 | not to contain "localhost" (committer_email_pattern)
@@ -273,6 +275,11 @@ async fn merge_from_a_fork(project: &Project) {
     );
     merge(number, squash("APP-3"), 200).await;
     let number = propose("carol:clean", "echo x >d; save APP-4").await;
+    // The site's own merge into the branch needs no ticket, also when the pull request is merged.
+    let file = json!({ "content": "eA==", "message": "APP-5" });
+    project.send("bob", "POST /contents/e", file, 201).await;
+    let line = format!("POST /pulls/{number}/update");
+    project.send("carol", &line, json!({}), 200).await;
     merge(number, json!({ "do": "merge" }), 200).await;
 }
 
