@@ -15,7 +15,7 @@ use crate::tables;
 pub(super) const SUITE: &str = "postgres";
 const RECORDS: &str = "sql";
 /// The latest commit whose SQL has passed that suite. CI compares with it where it has no recorded result.
-pub(super) const LAST_FULL_PASS: &str = "52dc9a7f";
+pub(super) const LAST_FULL_PASS: &str = "5e4159c5";
 
 /// The crate that translates every statement, so that all of its code counts as SQL.
 const TRANSLATOR: &str = "platform-postgres";
