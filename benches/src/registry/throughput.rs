@@ -12,11 +12,12 @@ use crate::report::{Goal, Report};
 const SMALL_BLOB_BYTES: usize = 4 << 10;
 
 /// The name, unit and target ratio of each figure, in the order that [`round`] returns them.
-const FIGURES: [(&str, &str, f64); 4] = [
+const FIGURES: [(&str, &str, f64); 5] = [
     ("manifest pulls by tag, 16 clients", "/s", 5.0),
     ("4 KiB blob pulls, 16 clients", "/s", 5.0),
     ("layer push", "MB/s", 1.2),
-    ("layer pull, repeated", "MB/s", 1.2),
+    ("layer pull, second", "MB/s", 1.2),
+    ("layer pull, third", "MB/s", 1.2),
 ];
 
 pub(super) fn measure(options: &Options) -> anyhow::Result<()> {
@@ -57,7 +58,7 @@ pub(super) fn measure(options: &Options) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn round(image: &Image, tag: &str, small: &Content, layer: &Content) -> anyhow::Result<[f64; 4]> {
+fn round(image: &Image, tag: &str, small: &Content, layer: &Content) -> anyhow::Result<[f64; 5]> {
     let speed = |transfer: fn(&Image, &Content) -> anyhow::Result<()>| {
         let started = Instant::now();
         transfer(image, layer)?;
@@ -67,8 +68,10 @@ fn round(image: &Image, tag: &str, small: &Content, layer: &Content) -> anyhow::
     let manifests = rate(image, &image.manifest_path(tag), &manifest)?;
     let blobs = rate(image, &image.blob_path(small), small)?;
     let push = speed(Image::push_blob)?;
+    // A node's first read bypasses the page cache, so the second pull fills it and the third is served from it.
     image.pull_blob(layer)?;
-    Ok([manifests, blobs, push, speed(Image::pull_blob)?])
+    let (second, third) = (speed(Image::pull_blob)?, speed(Image::pull_blob)?);
+    Ok([manifests, blobs, push, second, third])
 }
 
 fn rate(image: &Image, path: &str, content: &Content) -> anyhow::Result<f64> {
