@@ -199,13 +199,17 @@ fn visible_in_scope(viewer: &Viewer) -> Statement {
         if let Some(owner) = &scope.owner {
             condition.push(sql!(format!("AND o.id = {NAMED_OWNER}"), owner));
         }
-        if let Some(name) = &scope.name {
+        if let Some(name) = scope.normalized_name() {
+            let column = match scope.ignores_underscores() {
+                true => "replace(p.name_key, '_', '-')",
+                false => "p.name_key",
+            };
             condition.push(match name.strip_suffix('*') {
                 Some(start) => {
                     let length = start.chars().count();
-                    sql!(format!("AND substr(p.name_key, 1, {length}) = $1"), start)
+                    sql!(format!("AND substr({column}, 1, {length}) = $1"), start)
                 }
-                None => sql!("AND p.name_key = $1", name),
+                None => sql!(format!("AND {column} = $1"), name),
             });
         }
     }

@@ -39,16 +39,41 @@ impl PackageScope {
         })
     }
 
+    /// Whether the type's names treat `_` as `-`.
+    pub fn ignores_underscores(&self) -> bool {
+        matches!(self.package_type.as_str(), "cargo" | "pypi")
+    }
+
+    /// Returns the name or pattern in the form in which it is compared.
+    pub fn normalized_name(&self) -> Option<String> {
+        self.name.as_deref().map(|name| self.normalize(name))
+    }
+
+    /// Returns the text that all spellings of a name share, by the rule of the type's public registry.
+    fn normalize(&self, name: &str) -> String {
+        let is_pypi = self.package_type == "pypi";
+        let mut normalized = String::with_capacity(name.len());
+        for c in name.to_lowercase().chars() {
+            match c {
+                '-' | '_' | '.' if is_pypi && normalized.ends_with('-') => {}
+                '.' if is_pypi => normalized.push('-'),
+                '_' if self.ignores_underscores() => normalized.push('-'),
+                c => normalized.push(c),
+            }
+        }
+        normalized
+    }
+
     /// Whether a package is in the set.
     pub fn covers(&self, package_type: &str, owner: &str, name: &str) -> bool {
-        let name = name.to_lowercase();
+        let name = self.normalize(name);
         let matches = |pattern: &str| match pattern.strip_suffix('*') {
             Some(start) => name.starts_with(start),
             None => name == pattern,
         };
         self.package_type == package_type
             && (self.owner.as_deref()).is_none_or(|own| own.eq_ignore_ascii_case(owner))
-            && self.name.as_deref().is_none_or(matches)
+            && self.normalized_name().as_deref().is_none_or(matches)
     }
 }
 

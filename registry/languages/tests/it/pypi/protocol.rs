@@ -392,3 +392,24 @@ async fn the_same_file_can_be_sent_again_and_with_a_signature() {
     let index = json_index(&h, BASE, "demo").await;
     assert_eq!(index["files"].as_array().unwrap().len(), 1);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_token_for_names_as_written_publishes_and_lists_their_projects() {
+    let h = Harness::start(crate::registry_languages::ALL).await;
+    let scopes = [
+        "write:package",
+        "package-only:pypi/alice/My_Tool",
+        "package-only:pypi/alice/acme.*",
+    ];
+    let token = h.forge.token(&h.alice, &scopes).await;
+    for (name, status) in [("my_tool", 201), ("acme_lib", 201), ("acmelib", 403)] {
+        let upload = wheel(name, "1.0", "").upload(BASE, &[]);
+        expect(status, h.forge.send(upload.token(&token)).await);
+    }
+    let list = Request::get(&format!("{BASE}/simple/")).token(&token);
+    let list = expect(200, h.forge.send(list).await).text();
+    assert!(
+        list.contains("my-tool") && list.contains("acme-lib"),
+        "{list}"
+    );
+}
