@@ -13,9 +13,11 @@ use std::sync::{Arc, OnceLock};
 
 use async_trait::async_trait;
 use axum::Router;
+use domain::lfs::UploadKey;
 use frontend_core::content_purge::ContentPurgeStep;
 use frontend_core::error::error_chain;
 use frontend_core::purge_steps::CacheStep;
+use frontend_core::request::ActiveUploads;
 use frontend_core::signed_token::{Purpose, SigningKey};
 use frontend_core::{AppState, Module, SshService};
 use git_store::PushCheck;
@@ -37,7 +39,7 @@ pub(crate) struct GitState {
     /// Packs whose URIs were issued to clients.
     pack_pins: smart_http::PackUriPins,
     /// Resumable LFS uploads that this frontend is receiving.
-    uploads: lfs::ActiveUploads,
+    uploads: ActiveUploads<UploadKey>,
     /// The client that relays SSH commands, once one was needed.
     relay_client: OnceLock<Option<platform_outbound::HttpClient>>,
 }
@@ -56,7 +58,7 @@ impl GitModule {
         let state = Arc::new(GitState {
             app: Arc::clone(app),
             pack_pins: smart_http::PackUriPins::default(),
-            uploads: lfs::ActiveUploads::default(),
+            uploads: ActiveUploads::default(),
             relay_client: OnceLock::new(),
         });
         Self { state }

@@ -6,9 +6,6 @@ use std::time::Duration;
 /// links of LFS last.
 pub const LFS_GRANT_LIFE: Duration = Duration::from_secs(3600);
 
-/// How long who comes back to an upload waits until what came before is kept.
-pub const LFS_TAKE_OVER: Duration = Duration::from_secs(10);
-
 /// The least bytes of a part in which a large file is sent, but for the last. Each costs some writes
 /// to the repository's group and the facts.
 pub const LFS_PART_BYTES: u64 = 16 << 20;

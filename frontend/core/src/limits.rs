@@ -8,6 +8,9 @@ pub const JSON_BYTES: usize = 1 << 20;
 /// Bytes of a rejected request's body that are discarded, so that the client reads the response.
 pub const DRAINED_BYTES: usize = 1 << 20;
 
+/// The longest that a client which resumes an upload waits until its earlier request's bytes are stored.
+pub const UPLOAD_TAKE_OVER: Duration = Duration::from_secs(10);
+
 /// The period in which a client must send at least [`PACE_BYTES`] of a body.
 pub const PACE_WINDOW: Duration = Duration::from_secs(60);
 

@@ -4,7 +4,6 @@
 //! Access to an object depends on the repository in the route and on the objects that it has,
 //! never on what is stored: knowing an object's id grants nothing.
 
-mod active;
 mod basic;
 mod batch;
 mod check;
@@ -18,7 +17,6 @@ mod token;
 mod tus;
 mod upload;
 
-pub(crate) use active::ActiveUploads;
 pub(crate) use batch::parse_id;
 pub(crate) use check::LfsCheck;
 pub(crate) use error::{LfsError, no_object};

@@ -14,6 +14,7 @@ use base64::engine::general_purpose::STANDARD;
 use domain::lfs::ResumableTransfer::Multipart;
 use domain::lfs::{LfsObject, ReceivedParts};
 use frontend_core::admission::Cost;
+use frontend_core::request::run_detached;
 use http::{HeaderMap, StatusCode};
 use platform_blobs::{BlobContent, Expected};
 use serde::Serialize;
@@ -24,7 +25,7 @@ use super::basic::is_stored;
 use super::batch::{Action, Links};
 use super::error::json_response;
 use super::upload::{
-    ObjectPath, UploadRequest, accept_body, admit, check_write_access, run_detached, write_body,
+    ObjectPath, UploadRequest, accept_body, admit, check_write_access, write_body,
 };
 use crate::GitState;
 use crate::limits::{LFS_PART_BYTES, LFS_PARTS};
@@ -150,7 +151,11 @@ pub(super) async fn verify(
     let (head, _) = request.into_parts();
     let upload = UploadRequest::read(&state, &head, &path, Multipart).await?;
     let detached = Arc::clone(&state);
-    run_detached(&state, async move { join(&detached, &upload).await }).await?;
+    run_detached(
+        &state.runtime,
+        async move { join(&detached, &upload).await },
+    )
+    .await?;
     Ok(json_response(StatusCode::OK, &json!({})))
 }
 

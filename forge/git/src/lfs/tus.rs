@@ -3,21 +3,19 @@
 //!
 //! The bytes of each `PATCH` become a part of an upload session, also if the request breaks off.
 
-use std::future::ready;
 use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use domain::lfs::ResumableTransfer;
 use frontend_core::admission::Cost;
-use frontend_core::request::BodyStream;
-use futures_util::StreamExt;
+use frontend_core::request::{BodyStream, run_detached};
 use http::request::Parts;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use platform_blobs::{Expected, UploadSession};
 
 use super::LfsError;
-use super::upload::{ObjectPath, UploadRequest, accept_body, run_detached};
+use super::upload::{ObjectPath, UploadRequest, accept_body};
 use crate::GitState;
 use crate::smart_http::announced_length;
 
@@ -77,7 +75,7 @@ pub(super) async fn offset(
             let _active = state.uploads.register(key);
             upload.complete(state, &session).await
         };
-        run_detached(&state, complete).await?;
+        run_detached(&state.runtime, complete).await?;
     }
     let mut response = tus_response(StatusCode::OK, offset);
     response.headers_mut().insert(UPLOAD_LENGTH, size.into());
@@ -102,7 +100,7 @@ pub(super) async fn append(
     let ((upload, session, permit), body) =
         accept_body(&state, &head.headers, body, prepare.await).await?;
     let (detached, fault) = (Arc::clone(&state), body.fault());
-    let offset = run_detached(&state, async move {
+    let offset = run_detached(&state.runtime, async move {
         let receiving = receive(&detached, &upload, &session, body);
         permit.during(receiving, move || fault.is_awaited()).await
     });
@@ -135,8 +133,7 @@ async fn receive(
     body: BodyStream,
 ) -> Result<u64, LfsError> {
     let active = state.uploads.register(upload.key);
-    let body = body.take_while(|piece| ready(piece.is_ok()));
-    let body = body.take_until(active.taken_over()).boxed();
+    let body = active.until_cut(body);
     let (blobs, any_length) = (&state.forge.blobs, Expected::default());
     let appending = blobs.append(session, session.size, &upload.options, &any_length, body);
     let session = appending.await?;

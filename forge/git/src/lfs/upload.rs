@@ -1,7 +1,5 @@
 //! The steps that all upload transfers share.
 
-use std::sync::Arc;
-
 use axum::body::Body;
 use axum::extract::Path;
 use domain::lfs::{LfsObject, ResumableTransfer, UploadKey};
@@ -15,8 +13,6 @@ use http::request::Parts;
 use http::{HeaderMap, Method, StatusCode};
 use platform_blobs::{BlobError, BlobWriter, Expected, UploadSession, WriteOptions};
 use storage_node_api::ReadPoint;
-use tokio::sync::oneshot;
-use tracing::Instrument;
 
 use super::context::LfsContext;
 use super::{LfsError, no_object, parse_id};
@@ -217,19 +213,4 @@ pub(super) async fn write_body(
         writer.write(piece).await?;
     }
     Ok(())
-}
-
-/// Runs `work` to its end even if the client disconnects.
-pub(super) async fn run_detached<T: Send + 'static>(
-    state: &Arc<GitState>,
-    work: impl Future<Output = Result<T, LfsError>> + Send + 'static,
-) -> Result<T, LfsError> {
-    let (sender, receiver) = oneshot::channel();
-    let task = domain::read_only::inherit(async move { drop(sender.send(work.await)) });
-    let tasks = &state.runtime.tasks;
-    tasks.spawn("LFS upload", Box::pin(task.in_current_span()));
-    receiver.await.unwrap_or_else(|_| {
-        let message = "the server is shutting down; try again";
-        Err(LfsError::new(StatusCode::SERVICE_UNAVAILABLE, message))
-    })
 }

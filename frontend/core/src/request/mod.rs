@@ -12,6 +12,7 @@ mod part;
 mod peer;
 mod pieces;
 mod pipe;
+mod resumable;
 mod scheme;
 
 pub use base_url::BaseUrl;
@@ -25,6 +26,7 @@ pub use part::part;
 pub use peer::Peer;
 pub use pieces::streaming_body;
 pub use pipe::{NEVER, Pipe};
+pub use resumable::{ActiveUpload, ActiveUploads, run_detached};
 pub use scheme::Scheme;
 
 /// The header of a request or response that a frontend relays between regions.
