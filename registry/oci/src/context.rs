@@ -8,7 +8,9 @@ use domain::Viewer;
 use frontend_core::AppState;
 use frontend_core::admission::{Cost, Permit, Tenant};
 use frontend_core::permission::{Read, Write};
-use frontend_core::request::{BaseUrl, BodyStream, Fault, Peer, drain_body, read_body};
+use frontend_core::request::{
+    ActiveUploads, BaseUrl, BodyStream, Fault, Peer, drain_body, read_body,
+};
 use http::request::Parts;
 use http::{HeaderName, header};
 use registry_core::{Authorized, Guarded, Registry, RegistryError};
@@ -18,6 +20,7 @@ use crate::auth::Caller;
 use crate::error::{Code, OciError};
 use crate::name::ImageName;
 use crate::scope::Action;
+use crate::uploads::UploadKey;
 use crate::{ImageFirewall, ImageSecurity, OciModule};
 
 /// Decoded query parameters or form fields. Names can repeat.
@@ -50,6 +53,7 @@ pub(crate) struct Context {
     pub(crate) upstreams: Arc<Upstreams>,
     pub(crate) security: Option<Arc<dyn ImageSecurity>>,
     pub(crate) firewall: Option<Arc<dyn ImageFirewall>>,
+    pub(crate) uploads: ActiveUploads<UploadKey>,
     pub(crate) parts: Parts,
     pub(crate) query: Query,
     body: Mutex<Body>,
@@ -70,6 +74,7 @@ impl Context {
             upstreams: Arc::clone(&module.upstreams),
             security: module.security.clone(),
             firewall: module.firewall.clone(),
+            uploads: module.uploads.clone(),
             query: Query::parse(parts.uri.query().unwrap_or_default().as_bytes()),
             parts,
             body: Mutex::new(body),

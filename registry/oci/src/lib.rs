@@ -32,7 +32,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::middleware::{from_fn, from_fn_with_state};
-use frontend_core::request::{Area, observe, security_headers};
+use frontend_core::request::{ActiveUploads, Area, observe, security_headers};
 use frontend_core::routing::{any, extension};
 use frontend_core::{AppState, Module};
 use registry_upstream::Upstreams;
@@ -50,6 +50,7 @@ pub struct OciModule {
     upstreams: Arc<Upstreams>,
     security: Option<Arc<dyn ImageSecurity>>,
     firewall: Option<Arc<dyn ImageFirewall>>,
+    uploads: ActiveUploads<uploads::UploadKey>,
     metrics: Metrics,
 }
 
@@ -61,6 +62,7 @@ impl OciModule {
             upstreams: Arc::clone(upstreams),
             security: None,
             firewall: None,
+            uploads: ActiveUploads::default(),
             metrics: Metrics::new(),
         }
     }

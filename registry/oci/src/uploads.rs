@@ -4,8 +4,9 @@
 use axum::response::{IntoResponse, Response};
 use chunking::{BlobId, DigestKind, Profile};
 use frontend_core::admission::{Cost, Permit};
+use frontend_core::request::{BodyError, run_detached};
 use http::{HeaderName, StatusCode, header};
-use platform_blobs::{BlobError, Expected, SessionOwner, UploadSession, WriteOptions};
+use platform_blobs::{BlobError, Expected, SessionId, SessionOwner, UploadSession, WriteOptions};
 use registry_core::PackageBlob;
 
 use crate::auth::Caller;
@@ -16,6 +17,9 @@ use crate::gate::blob_refusal;
 use crate::name::ImageName;
 use crate::push::{Push, created};
 use crate::scope::Action;
+
+/// Identifies an upload. Only its owner can take it over.
+pub(crate) type UploadKey = (SessionId, SessionOwner);
 
 /// Waits for a permit to serve a write. Requests with a body count as pushes.
 pub(crate) async fn admit(context: &Context, caller: &Caller) -> Result<Permit, OciError> {
@@ -115,28 +119,39 @@ impl Push<'_> {
         Ok(self.progress(StatusCode::NO_CONTENT, &self.session(id).await?))
     }
 
-    /// `PATCH /v2/{name}/blobs/uploads/{id}`.
+    /// `PATCH /v2/{name}/blobs/uploads/{id}`. The bytes that arrive are kept, also if the request is cut.
     pub(crate) async fn append_chunk(self, id: &str) -> Result<Response, OciError> {
         let (context, session) = (self.context, self.session(id).await?);
-        let expected = match self.chunk_length(&session) {
-            Ok(size) => Expected {
-                size,
-                ..Expected::default()
-            },
+        let (offset, options) = (session.size, self.options(None));
+        let length = match self.chunk_length(&session) {
+            Ok(length) => length,
             Err(error) => return Ok(self.refuse_chunk(error, &session)),
         };
-        self.check_quota(session.size).await?;
-        let (blobs, options) = (&context.state.forge.blobs, self.options(None));
-        let session = blobs
-            .append(
-                &session,
-                session.size,
-                &options,
-                &expected,
-                context.stream_body(),
-            )
-            .await?;
-        Ok(self.progress(StatusCode::ACCEPTED, &session))
+        let limit = options.max_size;
+        if length.is_some_and(|it| it.saturating_add(offset) > limit) {
+            return Err(BlobError::TooLarge { limit }.into());
+        }
+        check_length(length, context.content_length())?;
+        self.check_quota(offset).await?;
+        let active = context.uploads.register((session.id, self.session_owner()));
+        let (blobs, body) = (context.state.forge.blobs.clone(), context.stream_body());
+        let fault = body.fault();
+        let append = Box::pin(async move {
+            let (any_length, body) = (Expected::default(), active.until_cut(body));
+            let appended = blobs
+                .append(&session, offset, &options, &any_length, body)
+                .await;
+            appended.map(|session| (session, active.is_taken_over()))
+        });
+        let (session, is_taken_over) = run_detached(&context.state.runtime, append).await?;
+        let outcome = match fault.get().or(is_taken_over.then_some(BodyError::Broken)) {
+            Some(error) => Err(error.into()),
+            None => check_length(length, Some(session.size - offset)),
+        };
+        Ok(match outcome {
+            Ok(()) => self.progress(StatusCode::ACCEPTED, &session),
+            Err(error) => self.refuse_chunk(error, &session),
+        })
     }
 
     /// `PUT /v2/{name}/blobs/uploads/{id}`.
@@ -236,15 +251,12 @@ impl Push<'_> {
         }
     }
 
+    /// Stops an earlier request of the same upload, and reads the session.
     async fn session(&self, id: &str) -> Result<UploadSession, OciError> {
-        let id = id.parse().map_err(|_| BlobError::UnknownSession)?;
-        Ok(self
-            .context
-            .state
-            .forge
-            .blobs
-            .session(id, &self.session_owner())
-            .await?)
+        let id: SessionId = id.parse().map_err(|_| BlobError::UnknownSession)?;
+        let (key, state) = ((id, self.session_owner()), &self.context.state);
+        self.context.uploads.take_over(&key, &state.runtime).await;
+        Ok(state.forge.blobs.session(id, &key.1).await?)
     }
 
     fn options(&self, digest: Option<&Digest>) -> WriteOptions {
@@ -254,6 +266,16 @@ impl Push<'_> {
             options.digests = options.digests.with(DigestKind::Sha512);
         }
         options
+    }
+}
+
+/// Compares a chunk's announced length with that of its body, if both are known.
+fn check_length(announced: Option<u64>, actual: Option<u64>) -> Result<(), OciError> {
+    match announced.zip(actual) {
+        Some((expected, actual)) if expected != actual => {
+            Err(BlobError::SizeMismatch { expected, actual }.into())
+        }
+        _ => Ok(()),
     }
 }
 

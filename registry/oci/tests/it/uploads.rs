@@ -1,8 +1,12 @@
 //! Blob uploads, mounts and downloads.
 
-use platform_testkit::Request;
+use std::time::Duration;
 
-use crate::registry_oci::harness::{BOBS_DOMAIN, Client, Expect, Harness};
+use platform_testkit::Request;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+use crate::registry_oci::harness::{BOBS_DOMAIN, Client, Expect, Harness, OCTETS};
 use crate::registry_oci::image::{Image, sha256, sha512};
 
 #[tokio::test]
@@ -64,6 +68,34 @@ async fn a_chunked_upload_resumes_on_another_frontend() {
 }
 
 #[tokio::test]
+async fn a_cut_chunk_keeps_the_bytes_that_arrived() {
+    let h = Harness::start().await;
+    let location = h.alice.start_upload("alice/app").await;
+    let request = Request::new("PATCH", &location).token(h.alice.bearer.as_ref().unwrap());
+    let start = format!("{}\r\nabcd", request.body(OCTETS, "abcdefg").head());
+    let mut connection = TcpStream::connect(h.forge.address).await.unwrap();
+    connection.write_all(start.as_bytes()).await.unwrap();
+    connection.shutdown().await.unwrap();
+    let mut response = String::new();
+    let closed = connection.read_to_string(&mut response);
+    tokio::time::timeout(Duration::from_secs(60), closed)
+        .await
+        .unwrap()
+        .unwrap();
+    assert!(response.starts_with("HTTP/1.1 400"), "{response}");
+
+    let status = h.alice.get(&location).await.ok(204);
+    assert_eq!(status.header("range"), Some("0-3"));
+    h.alice.patch(&location, "4-6", "efg").await.ok(202);
+    h.alice
+        .finish(&location, &sha256("abcdefg"), "")
+        .await
+        .ok(201);
+    let pulled = h.alice.blob("GET", "alice/app", "abcdefg").await.ok(200);
+    assert_eq!(pulled.text(), "abcdefg");
+}
+
+#[tokio::test]
 async fn a_cancelled_upload_is_gone() {
     let h = Harness::start().await;
     let location = h.alice.start_upload("alice/app").await;
@@ -73,7 +105,7 @@ async fn a_cancelled_upload_is_gone() {
         .finish(&location, &sha256("abcd"), "")
         .await
         .fails(404, "BLOB_UPLOAD_UNKNOWN");
-    h.pass(std::time::Duration::ZERO).await;
+    h.pass(Duration::ZERO).await;
     h.assert_nothing_stored().await;
 }
 
