@@ -302,6 +302,17 @@ impl<'a> Attempt<'a> {
             );
             self.batch
                 .push(sql!(revive, id, self.registry.db.now()).guarded(Guard::Rows(1)));
+            // A partial index gains the entries that have been pushed since.
+            if !parts.is_empty() {
+                let link = "INSERT INTO registry_edges (parent_id, child_id) \
+                     SELECT CAST($1 AS BIGINT), id FROM registry_versions";
+                let children = Vec::from_iter(parts.iter().map(|(part, _)| *part));
+                let link = SqlBuilder::new(sql!(link, id))
+                    .push_in("WHERE id", &children)
+                    .push(sql!("ON CONFLICT DO NOTHING"))
+                    .build();
+                self.batch.push(link);
+            }
         } else {
             self.insert_version(staged, &parts);
         }

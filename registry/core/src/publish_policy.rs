@@ -17,42 +17,62 @@ pub struct PublishPolicy {
     pub default_visibility: VisibilitySetting,
     /// Whether a publish may make its new package public although the default is narrower.
     pub allow_public_publish: bool,
+    /// Whether an image index may list platforms that were not pushed.
+    pub allow_partial_indexes: bool,
+}
+
+/// Changes to an owner's settings for packages.
+#[derive(Debug, Default, PartialEq, Eq, Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = EditPackageOwnerSettings)]
+pub(crate) struct PolicyChange {
+    /// The visibility that new packages get.
+    pub(crate) default_visibility: Option<VisibilitySetting>,
+    /// Whether a publish may make its new package public although the default is narrower.
+    pub(crate) allow_public_publish: Option<bool>,
+    /// Whether an image index may list platforms that were not pushed.
+    pub(crate) allow_partial_indexes: Option<bool>,
 }
 
 impl Registry {
     /// Returns an owner's policy.
     #[boxed::future]
     pub async fn publish_policy(&self, owner: &Owner) -> Result<PublishPolicy, RegistryError> {
-        let query = "SELECT default_visibility, allow_public_publish FROM registry_owners WHERE owner_id = $1";
+        let query = "SELECT default_visibility, allow_public_publish, allow_partial_indexes \
+             FROM registry_owners WHERE owner_id = $1";
         let stored = self.db.fetch_optional(sql!(query, owner.id)).await?;
         Ok(stored.unwrap_or(PublishPolicy {
             default_visibility: VisibilitySetting::Inherit,
             allow_public_publish: false,
+            allow_partial_indexes: false,
         }))
     }
 
     /// Changes the given parts of an owner's policy.
     #[boxed::future]
-    pub async fn set_publish_policy(
+    pub(crate) async fn set_publish_policy(
         &self,
         access: &OwnerAccess<Administer>,
-        default_visibility: Option<VisibilitySetting>,
-        allow_public_publish: Option<bool>,
+        change: PolicyChange,
     ) -> Result<(), RegistryError> {
         let owner = &access.owner;
         let insert = "INSERT INTO registry_owners (owner_id, default_visibility) \
              VALUES ($1, 'inherit') ON CONFLICT DO NOTHING";
         let mut batch = vec![sql!(insert, owner.id)];
         let mut event = Event::new("package.set_default_visibility", &owner.name).owner(owner.id);
-        if let Some(visibility) = default_visibility {
+        if let Some(visibility) = change.default_visibility {
             let update = "UPDATE registry_owners SET default_visibility = $1 WHERE owner_id = $2";
             batch.push(sql!(update, visibility, owner.id));
             event = event.detail("visibility", visibility.as_str());
         }
-        if let Some(is_allowed) = allow_public_publish {
-            let update = "UPDATE registry_owners SET allow_public_publish = $1 WHERE owner_id = $2";
+        for (column, value) in [
+            ("allow_public_publish", change.allow_public_publish),
+            ("allow_partial_indexes", change.allow_partial_indexes),
+        ] {
+            let Some(is_allowed) = value else { continue };
+            let update = format!("UPDATE registry_owners SET {column} = $1 WHERE owner_id = $2");
             batch.push(sql!(update, is_allowed, owner.id));
-            event = event.detail("allow_public_publish", is_allowed.to_string());
+            event = event.detail(column, is_allowed.to_string());
         }
         batch.push(event.statement(&self.db));
         self.db.execute(batch).await?;

@@ -14,6 +14,7 @@ pub const SCHEMA: Schema = Schema {
         ("usage by digest", USAGE_INDEX),
         ("publish policy", PUBLISH_POLICY),
         ("unchecked metadata", UNCHECKED),
+        ("partial indexes", PARTIAL_INDEXES),
     ],
 };
 
@@ -180,3 +181,6 @@ const PUBLISH_POLICY: &str =
 /// Marks the versions whose metadata came from a bundle, and was not read from their files.
 const UNCHECKED: &str =
     "ALTER TABLE registry_versions ADD COLUMN is_unchecked BIGINT NOT NULL DEFAULT 0";
+
+const PARTIAL_INDEXES: &str =
+    "ALTER TABLE registry_owners ADD COLUMN allow_partial_indexes BIGINT NOT NULL DEFAULT 0";

@@ -11,6 +11,7 @@ use platform_jobs::{Event as _, Job};
 use crate::change::stamp;
 use crate::limits::MAX_REASON_BYTES;
 use crate::package::select_packages;
+use crate::publish_policy::PolicyChange;
 use crate::purge::Purge;
 use crate::registry::search_text;
 use crate::{
@@ -229,8 +230,11 @@ impl Registry {
         access: &OwnerAccess<Administer>,
         visibility: VisibilitySetting,
     ) -> Result<(), RegistryError> {
-        self.set_publish_policy(access, Some(visibility), None)
-            .await
+        let change = PolicyChange {
+            default_visibility: Some(visibility),
+            ..PolicyChange::default()
+        };
+        self.set_publish_policy(access, change).await
     }
 
     fn update_deleted<P>(&self, set: &str, owner: &OwnerAccess<P>, id: PackageId) -> Statement {

@@ -98,6 +98,7 @@ impl Push<'_> {
         let platforms = manifest
             .manifests
             .iter()
+            .filter(|entry| parts.contains(&entry.digest.to_string()))
             .filter_map(|entry| entry.platform.as_ref());
         let platforms: BTreeSet<_> = platforms
             .chain([&config.platform])
@@ -151,6 +152,7 @@ impl Push<'_> {
         Ok(blobs)
     }
 
+    /// Returns the entries of an index that are stored. Others are refused, unless the owner allows partial indexes.
     async fn resolve_manifests(&self, manifest: &Manifest) -> Result<Vec<String>, OciError> {
         let names: Vec<_> = manifest
             .manifests
@@ -162,12 +164,23 @@ impl Push<'_> {
             .registry
             .find_versions(&self.target, &names)
             .await?;
-        for (descriptor, name) in manifest.manifests.iter().zip(&names) {
-            let version = stored.iter().find(|version| version.name == *name);
-            let version = version.ok_or_else(|| missing(descriptor))?;
-            check_size(descriptor, Summary::decode(&version.metadata).size)?;
+        let (mut present, mut absent) = (Vec::new(), None);
+        for (descriptor, name) in manifest.manifests.iter().zip(names) {
+            match stored.iter().find(|version| version.name == name) {
+                Some(version) => {
+                    check_size(descriptor, Summary::decode(&version.metadata).size)?;
+                    present.push(name);
+                }
+                None => absent = absent.or(Some(descriptor)),
+            }
         }
-        Ok(names)
+        if let Some(descriptor) = absent {
+            let policy = self.context.registry.publish_policy(self.target.owner());
+            if !policy.await?.allow_partial_indexes || present.is_empty() {
+                return Err(missing(descriptor));
+            }
+        }
+        Ok(present)
     }
 
     /// Reads an image's configuration. The registry does not require it to be valid.

@@ -26,6 +26,8 @@ use crate::{
 /// The longest reason that a form takes. It is within the limit on bytes in any script.
 const MAX_REASON_CHARS: usize = MAX_REASON_BYTES / 4;
 
+const NO_REPOSITORY: &str = "You administer no repository of this owner with that name.";
+
 const VISIBILITIES: [(VisibilitySetting, &str); 4] = [
     (
         VisibilitySetting::Inherit,
@@ -56,6 +58,8 @@ pub(super) struct PackageForm {
     state: Option<VersionState>,
     #[serde(default)]
     reason: String,
+    #[serde(default)]
+    repository: String,
 }
 
 #[derive(Clone, Copy, Deserialize)]
@@ -67,6 +71,10 @@ enum FormAction {
     RestoreVersion,
     DeletePackage,
     RestorePackage,
+    PurgeVersion,
+    PurgePackage,
+    Link,
+    Unlink,
 }
 
 impl FormAction {
@@ -78,6 +86,10 @@ impl FormAction {
             Self::RestoreVersion => "The version was restored.",
             Self::DeletePackage => "The package was deleted.",
             Self::RestorePackage => "The package was restored.",
+            Self::PurgeVersion => "The version is being purged.",
+            Self::PurgePackage => "The package is being purged.",
+            Self::Link => "The repository was linked.",
+            Self::Unlink => "The repository was unlinked.",
         }
     }
 
@@ -85,7 +97,7 @@ impl FormAction {
     fn tab(self, package: &Package) -> &'static str {
         match self {
             _ if is_image(package) => "",
-            Self::Configure => "?tab=settings",
+            Self::Configure | Self::PurgeVersion | Self::Link | Self::Unlink => "?tab=settings",
             _ => "?tab=versions",
         }
     }
@@ -101,11 +113,29 @@ pub(super) async fn submit(
     Path(owner): Path<String>,
     CsrfForm(form): CsrfForm<PackageForm>,
 ) -> Result<Redirect, PageError> {
-    if let FormAction::RestorePackage = form.action {
-        let access = registry.open_owner(&visitor.viewer, &owner).await?;
-        registry.restore_package(&access, form.id).await?;
-        return Ok(redirect(owner_path(&access.owner)).success(form.action.confirmation()));
-    }
+    let back = match form.action {
+        FormAction::RestorePackage => {
+            let access = registry.open_owner(&visitor.viewer, &owner).await?;
+            registry.restore_package(&access, form.id).await?;
+            owner_path(&access.owner)
+        }
+        FormAction::PurgePackage => {
+            let access = registry.open_owner(&visitor.viewer, &owner).await?;
+            registry.purge_package(&access, form.id).await?;
+            owner_path(&access.owner)
+        }
+        _ => return Box::pin(change_package(&registry, &visitor, owner, form)).await,
+    };
+    Ok(redirect(back).success(form.action.confirmation()))
+}
+
+/// Applies a form to a package that is not deleted.
+async fn change_package(
+    registry: &Registry,
+    visitor: &Visitor,
+    owner: String,
+    form: PackageForm,
+) -> Result<Redirect, PageError> {
     let (package_type, name) = (form.package_type, form.name);
     let key = PackageKey {
         owner,
@@ -148,7 +178,18 @@ pub(super) async fn submit(
             registry.delete_package(&target).await?;
             next = owner_path(target.owner());
         }
-        FormAction::RestorePackage => unreachable!("handled above"),
+        FormAction::PurgeVersion => {
+            let target = registry.open(&visitor.viewer, target.key.clone()).await?;
+            registry.purge_version(&target, &form.version).await?;
+        }
+        FormAction::Link => match registry.link(&target, Some(form.repository.trim())).await {
+            Err(RegistryError::RepositoryNotFound) => {
+                return Ok(redirect(next).error(NO_REPOSITORY));
+            }
+            linked => linked?,
+        },
+        FormAction::Unlink => registry.link(&target, None).await?,
+        FormAction::RestorePackage | FormAction::PurgePackage => unreachable!("handled by submit"),
     }
     Ok(redirect(next).success(form.action.confirmation()))
 }
@@ -185,6 +226,15 @@ fn restore_button(name: &str) -> Button {
     Button::submit("Restore")
         .small()
         .aria_label(format!("Restore {name}"))
+}
+
+/// Completes the dialog that ends the undelete window of a version or package.
+fn purge_button(dialog: Confirm, name: &str) -> Confirm {
+    let button = Button::plain("Purge").small().danger();
+    dialog
+        .title(format!("Purge {name}?"))
+        .message("It is removed for good, and cannot be restored.")
+        .trigger(button.aria_label(format!("Purge {name}")))
 }
 
 /// A button that deletes a version, after a confirmation.
@@ -264,17 +314,7 @@ pub async fn management(
     target: &Authorized<Write>,
 ) -> Result<Markup, RegistryError> {
     let (owner, package) = (target.owner(), target.package()?);
-    let pager = Pager::new(visitor).parameter("deleted_page");
-    let deleted = registry.deleted_versions(target, pager.slice()).await?;
-    let rows = deleted.items.iter().map(|version| {
-        let restore =
-            form(visitor, owner, package, "restore-version").hidden("version", &version.name);
-        (
-            version.name.as_str(),
-            version.purge_after,
-            restore.inline(restore_button(&version.name)),
-        )
-    });
+    let deleted = deleted_versions(registry, visitor, target).await?;
     let (label, example, effect) = match is_image(package) {
         true => (
             "Immutable tags",
@@ -309,35 +349,94 @@ pub async fn management(
     )
     .message(consequence);
     Ok(html! {
-        (deleted_table("Deleted versions", rows.collect()))
-        (pager.links(deleted.total))
+        (deleted)
         @if target.may_administer() {
             (Heading::section("Settings"))
             div.card { div.inside { (settings) } }
+            (link_section(registry, visitor, owner, package).await?)
         }
         (DangerZone::new().row("Delete this package", consequence, delete))
     })
+}
+
+/// Renders the linked repository with a button that unlinks it, or the form that links one.
+async fn link_section(
+    registry: &Registry,
+    visitor: &Visitor,
+    owner: &Owner,
+    package: &Package,
+) -> Result<Markup, RegistryError> {
+    let effect =
+        "Its writers can publish the package, and its administrators can change the settings.";
+    let linked = registry.repository(&visitor.viewer, package).await?;
+    let unlink = confirm(visitor, owner, package, "unlink", "Unlink repository").message(
+        "Access through the repository ends. A package that has its visibility becomes private.",
+    );
+    let field = Field::text("repository", "Repository")
+        .pick_repositories(&owner.name)
+        .required()
+        .hint(effect);
+    Ok(html! {
+        (Heading::section("Linked repository"))
+        div.card { div.inside {
+            @if package.repository_id.is_some() {
+                div.row {
+                    div.grow {
+                        @if let Some(name) = linked.map(|it| it.full_name()) { a.wrap href={ "/" (name) } { (name) } }
+                        div.faint { (effect) }
+                    }
+                    (unlink)
+                }
+            } @else {
+                (form(visitor, owner, package, "link").field(field).submit("Link repository"))
+            }
+        } }
+    })
+}
+
+async fn deleted_versions(
+    registry: &Registry,
+    visitor: &Visitor,
+    target: &Authorized<Write>,
+) -> Result<Markup, RegistryError> {
+    let (owner, package) = (target.owner(), target.package()?);
+    let pager = Pager::new(visitor).parameter("deleted_page");
+    let deleted = registry.deleted_versions(target, pager.slice()).await?;
+    let rows = deleted.items.iter().map(|version| {
+        let name = version.name.as_str();
+        let restore = form(visitor, owner, package, "restore-version").hidden("version", name);
+        let purge = confirm(visitor, owner, package, "purge-version", "Purge version")
+            .hidden("version", name);
+        let buttons = html! {
+            (restore.inline(restore_button(name)))
+            @if target.may_administer() { (purge_button(purge, name)) }
+        };
+        (name, version.purge_after, buttons)
+    });
+    Ok(html! { (deleted_table("Deleted versions", rows.collect())) (pager.links(deleted.total)) })
 }
 
 pub(super) async fn deleted_packages(
     registry: &Registry,
     visitor: &Visitor,
     access: &OwnerAccess<Write>,
+    may_purge: bool,
 ) -> Result<Markup, RegistryError> {
     let pager = Pager::new(visitor).parameter("deleted_page");
     let deleted = registry.deleted_packages(access, pager.slice()).await?;
     let rows = deleted.items.iter().map(|package| {
-        let restore = form(visitor, &access.owner, package, "restore-package");
-        (
-            package.name.as_str(),
-            package.purge_after,
-            restore.inline(restore_button(&package.name)),
-        )
+        let (owner, name) = (&access.owner, package.name.as_str());
+        let purge = confirm(visitor, owner, package, "purge-package", "Purge package");
+        let buttons = html! {
+            (form(visitor, owner, package, "restore-package").inline(restore_button(name)))
+            @if may_purge { (purge_button(purge, name)) }
+        };
+        (name, package.purge_after, buttons)
     });
     Ok(html! { (deleted_table("Deleted packages", rows.collect())) (pager.links(deleted.total)) })
 }
 
-/// Renders rows of a name, the end of its undelete window and a restore form.
+/// Renders rows of a name, the end of its undelete window and its buttons.
 fn deleted_table(title: &str, rows: Vec<(&str, Option<Timestamp>, Markup)>) -> Markup {
     html! {
         @if !rows.is_empty() {
@@ -345,11 +444,11 @@ fn deleted_table(title: &str, rows: Vec<(&str, Option<Timestamp>, Markup)>) -> M
             div.card.scroll {
                 table.data {
                     thead { tr { th { "Name" } th { "Restorable until" } th { span.visually-hidden { "Actions" } } } }
-                    @for (name, until, restore) in rows {
+                    @for (name, until, buttons) in rows {
                         tr {
                             td.wrap { (name) }
                             td { @if let Some(until) = until { (date(until)) } }
-                            td.number { (restore) }
+                            td { div.row { (buttons) } }
                         }
                     }
                 }

@@ -20,6 +20,7 @@ use serde::Deserialize;
 
 use crate::pages::forms::{deleted_packages, visibility_field};
 use crate::pages::{owner_path, package_list, type_menu};
+use crate::publish_policy::PolicyChange;
 use crate::query::{JOIN_REPOSITORY, visible_packages};
 use crate::{OwnerAccess, PackageFilter, Registry, RegistryError, VisibilitySetting};
 
@@ -27,6 +28,7 @@ use crate::{OwnerAccess, PackageFilter, Registry, RegistryError, VisibilitySetti
 pub(super) struct SettingsForm {
     visibility: VisibilitySetting,
     allow_public_publish: Option<String>,
+    allow_partial_indexes: Option<String>,
 }
 
 pub(super) async fn show(
@@ -91,13 +93,16 @@ async fn owner_sections(
     name: &str,
 ) -> Result<Markup, RegistryError> {
     let access = registry.open_owner::<Write>(&visitor.viewer, name).await?;
-    let deleted = deleted_packages(registry, visitor, &access).await?;
-    let access = match registry
+    let administration = match registry
         .open_owner::<Administer>(&visitor.viewer, name)
         .await
     {
-        Err(RegistryError::Forbidden(_)) => return Ok(deleted),
-        access => access?,
+        Err(RegistryError::Forbidden(_)) => None,
+        opened => Some(opened?),
+    };
+    let deleted = deleted_packages(registry, visitor, &access, administration.is_some()).await?;
+    let Some(access) = administration else {
+        return Ok(deleted);
     };
     let (owner, policy) = (&access.owner, registry.publish_policy(&access.owner).await?);
     let form = Form::post(visitor, format!("{}/settings", owner_path(owner)))
@@ -113,6 +118,16 @@ async fn owner_sections(
                 policy.allow_public_publish,
             )
             .hint("Otherwise a request such as npm's --access public gets the visibility above."),
+        )
+        .field(
+            Field::checkbox(
+                "allow_partial_indexes",
+                "Let an image index list platforms that were not pushed",
+                policy.allow_partial_indexes,
+            )
+            .hint(
+                "A copy of some platforms then keeps the digest and signature of the whole image.",
+            ),
         )
         .submit("Save");
     let heading = Heading::section("Settings")
@@ -149,12 +164,11 @@ pub(super) async fn save_settings(
     CsrfForm(form): CsrfForm<SettingsForm>,
 ) -> Result<Redirect, PageError> {
     let access = registry.open_owner(&visitor.viewer, &name).await?;
-    registry
-        .set_publish_policy(
-            &access,
-            Some(form.visibility),
-            Some(form.allow_public_publish.is_some()),
-        )
-        .await?;
+    let change = PolicyChange {
+        default_visibility: Some(form.visibility),
+        allow_public_publish: Some(form.allow_public_publish.is_some()),
+        allow_partial_indexes: Some(form.allow_partial_indexes.is_some()),
+    };
+    registry.set_publish_policy(&access, change).await?;
     Ok(redirect(owner_path(&access.owner)).success("The settings were saved."))
 }

@@ -312,7 +312,7 @@ async fn only_an_owners_administrators_set_the_default_visibility() {
     h.publish("alice new 1", json!({})).await;
     assert_eq!(
         h.get("alice", "/packages/alice/-/settings").await,
-        json!({"default_visibility": "public", "allow_public_publish": false})
+        json!({"default_visibility": "public", "allow_public_publish": false, "allow_partial_indexes": false})
     );
     assert_eq!(h.listed("", "/registry/packages", "name").await, "new");
 }

@@ -257,6 +257,49 @@ async fn the_owner_deprecates_yanks_deletes_and_restores_with_forms() {
 }
 
 #[tokio::test]
+async fn the_owner_links_unlinks_and_purges_with_forms() {
+    let h = Harness::start().await;
+    h.send("alice", "POST /user/repos", json!({"name": "app"}), 201)
+        .await;
+    h.publish("alice @team/lib 1", json!({})).await;
+    let alice = Browser::sign_in(&h.forge, "alice").await;
+    let submit = async |page: &str, fields: &[(&str, &str)]| {
+        alice.follow(&alice.submit(page, OWNER, fields).await).await
+    };
+    let settings = format!("{LIB}?tab=settings");
+    for (action, name, present, absent) in [
+        (
+            "link",
+            "missing",
+            "no repository of this owner",
+            "Unlink repository",
+        ),
+        ("link", "app", "href=\"/alice/app\"", "Link repository"),
+        ("unlink", "", "Link repository", "href=\"/alice/app\""),
+    ] {
+        let page = submit(&settings, &[("action", action), ("repository", name)]).await;
+        assert_shows(&page, &[present], &[absent]);
+    }
+
+    submit(
+        &format!("{LIB}?tab=versions"),
+        &[("action", "delete-version")],
+    )
+    .await;
+    let again = h.try_publish("alice", "alice @team/lib 1", json!({})).await;
+    assert_eq!(again.status, 409);
+    let page = submit(&settings, &[("action", "purge-version")]).await;
+    assert_shows(&page, &["being purged"], &["Restore 1"]);
+    h.forge.run_jobs().await;
+    h.publish("alice @team/lib 1", json!({})).await;
+
+    let page = submit(&settings, &[("action", "delete-package")]).await;
+    assert_shows(&page, &["Purge @team/lib"], &[]);
+    let page = submit(OWNER, &[("action", "purge-package")]).await;
+    assert_shows(&page, &["being purged"], &["Restore @team/lib"]);
+}
+
+#[tokio::test]
 async fn the_owners_page_leads_to_set_up_and_settings() {
     let h = Harness::start().await;
     let (alice, guest) = (

@@ -85,18 +85,16 @@ impl ImagePage<'_> {
                 manifest = read_manifest(self.registry, self.access, digest).await?;
             }
             let label = entry.platform.as_ref().and_then(Platform::label);
-            let size = versions
-                .iter()
-                .find(|version| version.name == *digest)
-                .map_or(0, |v| v.size);
+            let stored = versions.iter().find(|version| version.name == *digest);
             rows.push(html! {
                 details open[position == 0] {
                     summary {
                         strong { (label.as_deref().unwrap_or("No platform")) }
-                        " " (short_digest(digest)) " " span.faint { (byte_size(size)) }
+                        " " (short_digest(digest)) " "
+                        span.faint { @if let Some(version) = stored { (byte_size(version.size)) } @else { "not pushed" } }
                     }
                     @if let Some(manifest) = manifest.filter(|manifest| !manifest.layers.is_empty()) { (layers(&manifest)) }
-                    div.inside { a href=(self.path_of(digest)) { "Show this manifest" } }
+                    @if stored.is_some() { div.inside { a href=(self.path_of(digest)) { "Show this manifest" } } }
                 }
             });
         }

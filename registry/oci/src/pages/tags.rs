@@ -44,7 +44,7 @@ impl ImagePage<'_> {
             } @else {
                 div.card.scroll { table.data {
                     thead { tr {
-                        th { "Tag" } th { "Digest" } th.optional { "Platforms" } th.number { "Size" }
+                        th { "Tag" } th.optional { "Platforms" } th.number.optional[may_write] { "Size" }
                         th.number.optional { "Pulls" } th.number.optional { "Pushed" } @if may_write { th { span.visually-hidden { "Actions" } } }
                     } }
                     @for version in &page.items { tr {
@@ -58,21 +58,21 @@ impl ImagePage<'_> {
                             @if is_signed(&version.target) {
                                 " " span title="A signature is attached. The registry does not verify it." { (badge(Tone::Success, "signed")) }
                             }
+                            div.nowrap { (self.digest_link(&version.target)) }
                         }
-                        td { (self.digest_link(&version.target)) }
                         td.optional { (Summary::decode(&version.metadata).platforms.join(", ")) }
-                        td.number { (byte_size(version.size)) }
+                        td.number.optional[may_write] { (byte_size(version.size)) }
                         td.number.optional { (version.downloads) }
                         td.number.optional { (relative_time(self.visitor, version.created)) }
                         @if may_write {
-                            td.number {
-                                (promote_button(self.package, &version.name)) " "
+                            td { div.row {
+                                (promote_button(self.package, &version.name))
                                 @if version.is_tag() && self.package.immutable_tags.matches(&version.name) {
                                     span.faint { "Immutable" }
                                 } @else {
                                     (delete_version_button(self.visitor, self.owner, self.package, &version.name))
                                 }
-                            }
+                            } }
                         }
                     } }
                 } }

@@ -394,3 +394,45 @@ async fn a_name_without_an_owner_belongs_to_library() {
     }
     assert_eq!(h.alice.manifest("GET", "app", "v1").await.status, 404);
 }
+
+#[tokio::test]
+async fn an_owner_can_allow_an_index_with_absent_platforms() {
+    let h = Harness::start().await;
+    let (alice, amd, arm) = (&h.alice, Image::new("amd"), Image::new("arm"));
+    let (index, empty) = (Image::index(&[&amd, &arm]), Image::index(&[&arm]));
+    alice.push(APP, &amd.digest(), &amd).await;
+    alice
+        .put_manifest(APP, "v1", &index)
+        .await
+        .fails(400, "MANIFEST_BLOB_UNKNOWN");
+
+    let allow = Request::new("PATCH", "/api/v1/packages/alice/-/settings");
+    alice
+        .send(allow.json(&json!({"allow_partial_indexes": true})))
+        .await
+        .ok(200);
+    alice
+        .put_manifest(APP, "v1", &empty)
+        .await
+        .fails(400, "MANIFEST_BLOB_UNKNOWN");
+    alice.put_manifest(APP, "v1", &index).await.ok(201);
+    let pulled = alice.manifest("GET", APP, "v1").await.ok(200);
+    assert_eq!(
+        pulled.header("docker-content-digest"),
+        Some(&*index.digest())
+    );
+    alice.assert_pulls(APP, &amd.digest(), &amd).await;
+    alice
+        .manifest("GET", APP, &arm.digest())
+        .await
+        .fails(404, "MANIFEST_UNKNOWN");
+
+    // A later push of the whole image makes the index hold the other platform too.
+    alice.push(APP, "v1", &index).await;
+    for entry in [&amd, &arm] {
+        alice
+            .manifest("DELETE", APP, &entry.digest())
+            .await
+            .fails(405, "DENIED");
+    }
+}
