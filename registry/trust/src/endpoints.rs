@@ -9,23 +9,31 @@ use axum::{Json, Router};
 use domain::Viewer;
 use domain::audit::Actor;
 use frontend_core::AppState;
-use frontend_core::admission::{Cost, Tenant};
+use frontend_core::admission::{Cost, Permit, Tenant};
 use frontend_core::error::{ToFailure, public_message, set_retry_after};
 use frontend_core::request::{Area, Peer, observe, read_body, security_headers};
 use frontend_core::routing::{get, post};
-use http::header;
+use http::{StatusCode, header};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::TrustModule;
-use crate::error::invalid;
+use crate::error::{Result, TrustError, invalid};
 use crate::exchange::Wanted;
 
 const BODY_BYTES: usize = 32 << 10;
+
+#[derive(Deserialize)]
+struct TokenBody {
+    token: String,
+    owner: Option<String>,
+}
 
 pub(crate) fn routes(module: &TrustModule) -> Router<Arc<AppState>> {
     Router::new()
         .route("/_/oidc/audience", get(audience))
         .route("/_/oidc/mint-token", post(mint))
+        .route("/_/oidc/burn-token", post(burn))
         .route("/-/npm/v1/oidc/token/exchange/package/{*name}", post(npm))
         .with_state(module.clone())
         .layer(from_fn(security_headers))
@@ -50,31 +58,37 @@ async fn audience(State(module): State<TrustModule>) -> Json<Value> {
 
 async fn mint(State(module): State<TrustModule>, request: Request) -> Response {
     let peer = Peer::of(request.extensions());
-    let body: Value = match read_body(
+    let body = match read_token(&module, request).await {
+        Ok(body) => body,
+        Err(error) => return refusal(&error),
+    };
+    let wanted = body.owner.as_deref().map_or(Wanted::Any, Wanted::Owner);
+    respond(&module, peer, &body.token, wanted).await
+}
+
+/// As on PyPI, the response does not show whether the token was valid.
+async fn burn(State(module): State<TrustModule>, request: Request) -> Response {
+    let peer = Peer::of(request.extensions());
+    let burned = async {
+        let body = read_token(&module, request).await?;
+        let _permit = admit(&module, peer).await?;
+        module.burn(body.token.trim()).await
+    };
+    match Box::pin(burned).await {
+        Ok(()) => (StatusCode::ACCEPTED, Json(json!({"message": "Accepted"}))).into_response(),
+        Err(error) => refusal(&error),
+    }
+}
+
+async fn read_token(module: &TrustModule, request: Request) -> Result<TokenBody> {
+    let bytes = read_body(
         request.into_body(),
         &module.registry.state.runtime,
         BODY_BYTES,
     )
-    .await
-    {
-        Ok(bytes) => serde_json::from_slice(&bytes).unwrap_or_default(),
-        Err(error) => return refusal(&error),
-    };
-    match body["token"].as_str() {
-        Some(token) => {
-            respond(
-                &module,
-                peer,
-                token,
-                body["owner"].as_str().map_or(Wanted::Any, Wanted::Owner),
-            )
-            .await
-        }
-        None => refusal(&invalid(
-            "token",
-            "send a JSON object with the ID token in this field",
-        )),
-    }
+    .await?;
+    serde_json::from_slice(&bytes)
+        .map_err(|_| invalid("token", "send a JSON object with the token in this field"))
 }
 
 async fn npm(
@@ -87,29 +101,35 @@ async fn npm(
         .headers
         .get(header::AUTHORIZATION)
         .and_then(|it| it.to_str().ok()?.strip_prefix("Bearer "));
+    let Some(token) = token else {
+        return refusal(&TrustError::NoIdToken);
+    };
     respond(
         &module,
         Peer::of(&parts.extensions),
-        token.unwrap_or_default(),
+        token,
         Wanted::Npm(&name),
     )
     .await
 }
 
-async fn respond(module: &TrustModule, peer: Peer, token: &str, wanted: Wanted<'_>) -> Response {
+async fn admit(module: &TrustModule, peer: Peer) -> Result<Permit> {
     let tenant = Tenant::of(&Viewer::Anonymous, peer).fetching();
-    let _permit = match module
+    Ok(module
         .registry
         .state
         .requests
         .enter(tenant, Cost::ONE)
-        .await
-    {
-        Ok(permit) => permit,
-        Err(error) => return refusal(&error),
+        .await?)
+}
+
+async fn respond(module: &TrustModule, peer: Peer, token: &str, wanted: Wanted<'_>) -> Response {
+    let exchange = async {
+        let _permit = admit(module, peer).await?;
+        module.exchange(token.trim(), wanted).await
     };
     match Actor::new(&Viewer::Anonymous, Some(peer.0))
-        .scope(Box::pin(module.exchange(token.trim(), wanted)))
+        .scope(Box::pin(exchange))
         .await
     {
         Ok((secret, expires)) => {

@@ -1,6 +1,9 @@
 //! The crate's error type.
 
-use frontend_core::error::ToFailure;
+use frontend_core::admission::AdmissionError;
+use frontend_core::error::{ToFailure, status};
+use frontend_core::request::BodyError;
+use http::StatusCode;
 use platform_db::{DbError, Failure};
 use registry_core::RegistryError;
 
@@ -12,8 +15,16 @@ pub(crate) enum TrustError {
     Invalid { field: &'static str, rule: String },
     #[error("the ID token was refused: {0}")]
     Refused(String),
+    #[error(
+        "the request has no ID token; npm sends it only if --registry or publishConfig.registry names this registry"
+    )]
+    NoIdToken,
     #[error("the keys of the token's issuer cannot be read; the server's log has the cause")]
     Issuer,
+    #[error(transparent)]
+    Body(#[from] BodyError),
+    #[error(transparent)]
+    Admission(#[from] AdmissionError),
     #[error(transparent)]
     Db(#[from] DbError),
     #[error(transparent)]
@@ -34,10 +45,20 @@ impl ToFailure for TrustError {
         match self {
             Self::NotFound => Failure::NotFound,
             Self::Invalid { .. } => Failure::Invalid,
-            Self::Refused(_) => Failure::Forbidden,
+            Self::Refused(_) | Self::NoIdToken => Failure::Forbidden,
             Self::Issuer => Failure::Overloaded,
+            Self::Body(error) => error.failure(),
+            Self::Admission(error) => error.failure(),
             Self::Db(error) => error.failure(),
             Self::Registry(error) => error.failure(),
+        }
+    }
+
+    fn status(&self) -> StatusCode {
+        match self {
+            Self::Body(error) => error.status(),
+            Self::Admission(error) => error.status(),
+            _ => status(self.failure()),
         }
     }
 }

@@ -1,9 +1,9 @@
-//! Exchanges an ID token for an access token.
+//! Exchanges an ID token for an access token, and revokes that.
 
 use std::time::Duration;
 
-use domain::tokens::TokenSecret;
-use domain::{TokenId, User};
+use domain::tokens::{AuthenticateError, TokenSecret};
+use domain::{TokenId, Tokens, User};
 use platform_db::{Batch, Guard, Page, Slice, sql};
 use platform_outbound::Url;
 use registry_core::search_text;
@@ -21,6 +21,10 @@ const TOKEN_LIFETIME: Duration = Duration::from_secs(3600);
 const MAX_AGE: Duration = Duration::from_secs(24 * 3600);
 const CLOCK_SKEW: Duration = Duration::from_secs(60);
 const RULES_PER_QUERY: u32 = 500;
+/// One message for both causes, so that a forged token does not show which rules exist.
+const UNTRUSTED: &str = "no trusted publisher matches its claims, or its issuer has not signed it";
+const NOT_COVERED: &str =
+    "the trusted publishers that accept it do not cover this package or owner";
 
 /// The access that a client asks for.
 #[derive(Clone, Copy, Debug)]
@@ -89,47 +93,70 @@ impl TrustModule {
             .ok_or_else(|| refused("it has expired, or is not valid yet"))
     }
 
-    /// Returns the rules that accept some claims, the best first.
+    /// Returns the rules that accept verified claims, the best first. Without any, it fails with the cause.
     async fn candidates(
         &self,
         issuer: &str,
         claims: &Value,
         wanted: Wanted<'_>,
     ) -> Result<Vec<Publisher>> {
-        let (mut found, mut slice) = (
-            Vec::new(),
-            Slice {
-                offset: 0,
+        let (mut found, mut cause) = (Vec::new(), None);
+        for offset in (0..).step_by(RULES_PER_QUERY as usize) {
+            let slice = Slice {
+                offset,
                 limit: RULES_PER_QUERY,
-            },
-        );
-        loop {
-            let page: Page<Publisher> = self
-                .registry
-                .db
-                .fetch_page(select(sql!("p.issuer = $1", issuer)), slice)
-                .await?;
-            found.extend(
-                page.items
-                    .into_iter()
-                    .filter(|it| it.rule.matches(claims) && wanted.rank(it).is_some()),
-            );
-            slice.offset += u64::from(RULES_PER_QUERY);
-            if slice.offset >= page.total {
-                // Anybody can name a repository in a rule, so the owner with the name of its account comes first.
-                let account = claim(claims, "repository_owner")
-                    .or(claim(claims, "namespace_path"))
-                    .unwrap_or_default();
-                found.sort_by_key(|it| {
-                    (
-                        !it.owner
-                            .eq_ignore_ascii_case(account.split('/').next().unwrap_or_default()),
-                        wanted.rank(it),
-                    )
-                });
-                return Ok(found);
+            };
+            let query = select(sql!("p.issuer = $1", issuer));
+            let page: Page<Publisher> = self.registry.db.fetch_page(query, slice).await?;
+            for publisher in page.items {
+                let mismatch = publisher.rule.mismatch(claims).map(str::to_owned);
+                match (mismatch, wanted.rank(&publisher).is_some()) {
+                    (None, true) => found.push(publisher),
+                    (None, false) => cause = cause.or(Some((publisher.id, NOT_COVERED.to_owned()))),
+                    (Some(name), true) if publisher.rule.concerns(claims) => {
+                        let text =
+                            format!("a trusted publisher does not accept its claim {name:?}");
+                        cause = Some((publisher.id, text));
+                    }
+                    (Some(_), _) => {}
+                }
+            }
+            if offset + u64::from(RULES_PER_QUERY) >= page.total {
+                break;
             }
         }
+        if found.is_empty() {
+            let (rule, cause) = cause.unwrap_or((0, UNTRUSTED.to_owned()));
+            let subject = claim(claims, "sub").unwrap_or_default();
+            tracing::info!(issuer, ?subject, rule, %cause, "an ID token was refused");
+            return Err(refused(cause));
+        }
+        // Anybody can name a repository in a rule, so the owner with the name of its account comes first.
+        let account = claim(claims, "repository_owner")
+            .or(claim(claims, "namespace_path"))
+            .unwrap_or_default();
+        let account = account.split('/').next().unwrap_or_default();
+        found.sort_by_key(|it| (!it.owner.eq_ignore_ascii_case(account), wanted.rank(it)));
+        Ok(found)
+    }
+
+    /// Revokes a token that an exchange has issued. Any other text has no effect.
+    pub(crate) async fn burn(&self, token: &str) -> Result<()> {
+        let Some(secret) = TokenSecret::parse(token) else {
+            return Ok(());
+        };
+        let id = match self.registry.state.forge.tokens.authenticate(&secret).await {
+            Ok(found) => found.token.id,
+            Err(AuthenticateError::Db(error)) => return Err(error.into()),
+            Err(_) => return Ok(()),
+        };
+        let exchanged = sql!("SELECT id FROM trusted_exchanges WHERE id = $1", id);
+        let revoke = self
+            .registry
+            .db
+            .execute(Tokens::revoke_delegated(exchanged));
+        platform_db::read_only::exempt(revoke).await?;
+        Ok(())
     }
 
     /// Returns an access token and its expiry.
@@ -138,9 +165,7 @@ impl TrustModule {
         token: &str,
         wanted: Wanted<'_>,
     ) -> Result<(TokenSecret, Timestamp)> {
-        // One message for both causes, so that a forged token does not show which rules exist.
-        let untrusted =
-            || refused("no trusted publisher matches its claims, or its issuer has not signed it");
+        let untrusted = || refused(UNTRUSTED);
         let claims = platform_jwt::unverified_claims(token).map_err(refused)?;
         self.check_validity(&claims)?;
         let issuer = search_text(

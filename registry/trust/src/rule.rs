@@ -23,6 +23,17 @@ const IDENTIFYING: [&str; 9] = [
     "namespace_path",
     "namespace_id",
 ];
+/// The keys that name an account in subjects of the form `KEY:VALUE:…`, as those of Buildkite and HCP Terraform do.
+const ACCOUNT_KEYS: [&str; 8] = [
+    "account",
+    "org",
+    "organization",
+    "owner",
+    "repository_id",
+    "repository_owner",
+    "repository_owner_id",
+    "serviceaccount",
+];
 /// The claims of GitHub and GitLab that name a job's trigger, with the triggers that outsiders can cause.
 const OPEN_TRIGGERS: [(&str, &[&str]); 2] = [
     (
@@ -65,6 +76,58 @@ pub(crate) fn claim(claims: &Value, name: &str) -> Option<String> {
         value @ (Value::Number(_) | Value::Bool(_)) => Some(value.to_string()),
         _ => None,
     }
+}
+
+/// Whether a value of an identifying claim matches the tokens of only one account.
+fn is_specific(value: &str) -> bool {
+    let Some(start) = value.strip_suffix('*') else {
+        return true;
+    };
+    // A third part shows that the account's name is whole.
+    let names_account = Vec::from_iter(start.split(':'))
+        .windows(3)
+        .any(|it| ACCOUNT_KEYS.contains(&it[0]) && !it[1].is_empty());
+    names_account || start.contains('/') && !["org/", "https://", "spiffe://"].contains(&start)
+}
+
+/// Returns a claim's value or pattern with the parts in lower case whose case its issuer ignores. GitHub and GitLab
+/// ignore that of accounts and repositories, and GitHub that of environments. Refs keep theirs.
+fn normalize(name: &str, text: &str, is_github: bool) -> String {
+    match name {
+        "repository" | "repository_owner" | "project_path" | "namespace_path" => {
+            text.to_ascii_lowercase()
+        }
+        "environment" if is_github => text.to_ascii_lowercase(),
+        "sub" => {
+            let folded = match Vec::from_iter(text.split(':'))[..] {
+                ["repo", _, "environment", ..] => 4,
+                ["repo" | "project_path", ..] => 2,
+                _ => 0,
+            };
+            let parts = text
+                .split(':')
+                .enumerate()
+                .map(|(at, part)| match at < folded {
+                    true => part.to_ascii_lowercase(),
+                    false => part.to_owned(),
+                });
+            Vec::from_iter(parts).join(":")
+        }
+        _ => text.to_owned(),
+    }
+}
+
+/// Whether a token has a claim with a value, which may end in `*`.
+fn has_claim(claims: &Value, name: &str, wanted: &str) -> bool {
+    // GitHub Enterprise has many addresses, so its tokens are known by their claims.
+    let is_github = claims["repository"].is_string();
+    let wanted = normalize(name, wanted, is_github);
+    claim(claims, name).is_some_and(|value| {
+        let value = normalize(name, &value, is_github);
+        wanted
+            .strip_suffix('*')
+            .map_or(value == wanted, |start| value.starts_with(start))
+    })
 }
 
 /// Returns the scopes of a token for some of an owner's packages.
@@ -115,14 +178,9 @@ impl Rule {
                 ),
             ));
         }
-        let is_specific = |value: &String| {
-            value.strip_suffix('*').is_none_or(|start| {
-                start.contains('/') && !["org/", "https://", "spiffe://"].contains(&start)
-            })
-        };
         if !IDENTIFYING
             .iter()
-            .any(|it| self.claims.get(*it).is_some_and(is_specific))
+            .any(|it| self.claims.get(*it).is_some_and(|value| is_specific(value)))
         {
             return Err(invalid(
                 "claims",
@@ -142,21 +200,27 @@ impl Rule {
         scopes(owner, &self.packages, self.publish).map(drop)
     }
 
-    /// Returns whether the rule accepts a token's claims.
-    pub(crate) fn matches(&self, claims: &Value) -> bool {
-        let has = |(name, wanted): (&String, &String)| {
-            claim(claims, name).is_some_and(|it| {
-                wanted
-                    .strip_suffix('*')
-                    .map_or(it == *wanted, |start| it.starts_with(start))
-            })
-        };
+    /// Returns the name of the first claim for which the rule refuses a token, or `None` if it accepts it.
+    pub(crate) fn mismatch(&self, claims: &Value) -> Option<&str> {
+        let mut wanted = self.claims.iter();
+        if let Some((name, _)) = wanted.find(|(name, value)| !has_claim(claims, name, value)) {
+            return Some(name.as_str());
+        }
         let is_open = |(name, starts): &(&str, &[&str])| {
-            !self.claims.contains_key(*name)
+            self.publish
+                && !self.claims.contains_key(*name)
                 && claim(claims, name)
                     .is_some_and(|it| starts.iter().any(|start| it.starts_with(start)))
         };
-        self.claims.iter().all(has) && !(self.publish && OPEN_TRIGGERS.iter().any(is_open))
+        OPEN_TRIGGERS.into_iter().find(is_open).map(|it| it.0)
+    }
+
+    /// Returns whether the rule names the account or repository of a token, whose job may then learn why it is refused.
+    pub(crate) fn concerns(&self, claims: &Value) -> bool {
+        IDENTIFYING.iter().any(|name| {
+            (self.claims.get(*name))
+                .is_some_and(|it| is_specific(it) && has_claim(claims, name, it))
+        })
     }
 
     /// Returns whether all tokens that it accepts name the same repository.
@@ -213,8 +277,64 @@ mod tests {
             let mut rule = Rule::default();
             rule.claims.insert(name.to_owned(), pattern.to_owned());
             rule.pin(&token("1"));
-            assert!(rule.matches(&token("1")), "{pattern}");
-            assert_eq!(rule.matches(&token("2")), !is_pinned, "{pattern}");
+            assert_eq!(rule.mismatch(&token("1")), None, "{pattern}");
+            assert_eq!(rule.mismatch(&token("2")).is_some(), is_pinned, "{pattern}");
+        }
+    }
+
+    #[test]
+    fn case_is_ignored_where_the_issuer_ignores_it() {
+        for (issuer, name, pattern, value, is_accepted) in [
+            ("repository", "environment", "release", "Release", true),
+            ("project_path", "environment", "release", "Release", false),
+            ("repository", "repository_owner", "Acme", "acme", true),
+            (
+                "project_path",
+                "namespace_path",
+                "acme/*",
+                "Acme/Tools",
+                true,
+            ),
+            (
+                "repository",
+                "ref",
+                "refs/heads/main",
+                "refs/heads/Main",
+                false,
+            ),
+            (
+                "repository",
+                "sub",
+                "repo:a/b:environment:live",
+                "repo:A/b:environment:Live",
+                true,
+            ),
+            (
+                "repository",
+                "sub",
+                "repo:a/b:*",
+                "repo:A/b:environment:Live",
+                true,
+            ),
+            (
+                "repository",
+                "sub",
+                "repo:a/b:ref:main",
+                "repo:a/b:ref:Main",
+                false,
+            ),
+            (
+                "other",
+                "sub",
+                "organization:acme:*",
+                "organization:Acme:app",
+                false,
+            ),
+        ] {
+            let mut rule = Rule::default();
+            rule.claims.insert(name.to_owned(), pattern.to_owned());
+            let mismatch = rule.mismatch(&json!({issuer: "a/b", name: value}));
+            assert_eq!(mismatch, (!is_accepted).then_some(name), "{value}");
         }
     }
 }

@@ -19,9 +19,10 @@ const MAX_RULES: u64 = 1000;
 /// `rule` is JSON. An exchange keeps an ID token from being used twice, and has the id of the token that it created.
 pub(crate) const SCHEMA: Schema = Schema {
     module: "registry_trust",
-    migrations: &[(
-        "trusted publishers",
-        "
+    migrations: &[
+        (
+            "trusted publishers",
+            "
 CREATE TABLE trusted_publishers (
     id BIGINT NOT NULL PRIMARY KEY,
     owner_id BIGINT NOT NULL,
@@ -43,7 +44,12 @@ CREATE TABLE trusted_exchanges (
 );
 CREATE INDEX trusted_exchanges_expires ON trusted_exchanges (expires)
 ",
-    )],
+        ),
+        (
+            "exchanges by token",
+            "CREATE INDEX trusted_exchanges_token ON trusted_exchanges (id)",
+        ),
+    ],
 };
 
 pub(crate) type Access = OwnerAccess<Administer>;

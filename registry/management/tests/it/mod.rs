@@ -1,7 +1,7 @@
 //! Tests through the HTTP interface.
 
 mod api;
-mod harness;
+pub(crate) mod harness;
 mod linking;
 mod pages;
 mod registries;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use domain::Scopes;
 use domain::permissions::JobPermission;
 use domain::repositories::NewRepository;
 use domain::tokens::{JobGrant, Level};
@@ -152,11 +153,94 @@ async fn a_rule_that_is_too_wide_is_refused() {
     for wide in [
         json!({"claims": {"ref": "main"}}),
         json!({"claims": {"sub": "repo:acme*"}}),
+        json!({"claims": {"sub": "organization:*"}}),
+        json!({"claims": {"sub": "organization:acme*"}}),
+        json!({"claims": {"sub": "system:serviceaccount:*"}}),
         json!({"packages": []}),
         json!({"packages": ["other"]}),
         json!({"issuer": "http://issuer.invalid"}),
     ] {
         expect(422, site.add_rule(&wide).await);
+    }
+    let narrow = json!({"claims": {"sub": "organization:acme:pipeline:app:*"}});
+    expect(201, site.add_rule(&narrow).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_job_learns_which_claim_differs_and_can_burn_its_token() {
+    let site = Site::start().await;
+    let claims = json!({"repository": "acme/app", "environment": "release"});
+    expect(201, site.add_rule(&json!({"claims": claims})).await);
+    let mint = async |changes: Value| site.mint(&site.id_token(&changes).await).await;
+    for (changes, cause) in [
+        (json!({"environment": "test"}), "environment"),
+        (
+            json!({"environment": "release", "event_name": "issues"}),
+            "event_name",
+        ),
+        (
+            json!({"repository": "other/app"}),
+            "no trusted publisher matches",
+        ),
+    ] {
+        let text = expect(403, mint(changes).await).text();
+        assert!(text.contains(cause) && !text.contains("release"), "{text}");
+    }
+    let npm = Request::new("POST", "/-/npm/v1/oidc/token/exchange/package/lib");
+    assert!(
+        expect(403, site.forge.send(npm).await)
+            .text()
+            .contains("--registry")
+    );
+
+    let minted = expect(200, mint(json!({"environment": "Release"})).await).json();
+    let personal = site.forge.token(&site.users[0], &["write:package"]).await;
+    let (exchanged, file) = (
+        minted["token"].as_str().unwrap(),
+        "/api/packages/alice/generic/tool/1/a",
+    );
+    assert!(site.succeeds(exchanged, "PUT", file).await);
+    for (token, stays_valid) in [
+        (exchanged, false),
+        (personal.as_str(), true),
+        ("other", false),
+    ] {
+        let burn = Request::new("POST", "/_/oidc/burn-token").json(&json!({"token": token}));
+        expect(202, site.forge.send(burn).await);
+        assert_eq!(site.succeeds(token, "GET", file).await, stays_valid);
+    }
+}
+
+/// Personal tokens and trusted publishers have the same scopes.
+#[test]
+fn a_scope_covers_the_names_that_its_type_treats_as_one() {
+    let words = "my-tool my_tool my.tool my__tool My-Tool My_Tool mytool my-tools";
+    let shapes = ["#", "acme/#", "acme:#", "acme/#/aws", "example.org/#"];
+    for format in crate::registry_management::harness::ALL.iter() {
+        let kind = format.name();
+        let names = shapes
+            .iter()
+            .flat_map(|shape| words.split(' ').map(move |word| shape.replace('#', word)));
+        let names =
+            Vec::from_iter(names.filter_map(|it| Some((format.canonical_name(&it).ok()?, it))));
+        assert!(names.len() > 1, "{kind}");
+        // Cargo stores a name as it is written, and refuses a second crate that differs only in these.
+        let identity = |stored: &str| match kind {
+            "cargo" => stored.to_lowercase().replace('_', "-"),
+            _ => stored.to_lowercase(),
+        };
+        for (meant, written) in &names {
+            let only = format!("package-only:{kind}/alice/{written}");
+            let scopes = Scopes::parse(["write:package", only.as_str()]).unwrap();
+            for (stored, _) in &names {
+                let is_covered = scopes.cover_package(kind, "alice", stored);
+                assert_eq!(
+                    is_covered,
+                    identity(stored) == identity(meant),
+                    "{only}: {stored}"
+                );
+            }
+        }
     }
 }
 
