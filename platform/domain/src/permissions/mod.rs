@@ -10,6 +10,8 @@
 //! Not here: authentication (`tokens`, `accounts`), and how a protocol words a refusal.
 
 mod authorize;
+#[cfg(test)]
+mod authorize_tests;
 mod conditions;
 mod copy_ban;
 mod flow;
