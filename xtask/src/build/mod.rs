@@ -77,7 +77,10 @@ impl Workspace {
             .arg(self.sources().join("Cargo.toml"))
             .env("CARGO_TARGET_DIR", &self.target)
             // The wrapper is part of the artifacts' names, so a plain cargo that builds here cannot overwrite them.
-            .env("RUSTC_WORKSPACE_WRAPPER", "/usr/bin/env");
+            .env("RUSTC_WORKSPACE_WRAPPER", "/usr/bin/env")
+            // With `CI`, cargo turns incremental compilation off, and then shares no artifact with other builds.
+            .env("DEV_IN_CI", std::env::var_os("CI").unwrap_or_default())
+            .env_remove("CI");
         let defaults = [
             ("RUSTC_WRAPPER", RUSTC_WRAPPER),
             // Huge pages save rustc, which allocates with jemalloc, most of its page faults.

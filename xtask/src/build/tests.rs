@@ -62,8 +62,9 @@ fn incremental_state_starts_with_the_second_compilation_outside_ci() {
     ] {
         let workspace = open(&write_checkout(&scratch, "checkout", text));
         let mut cargo = workspace.cargo("run");
+        assert!(cargo.get_envs().any(|it| it.0 == "CI" && it.1.is_none()));
         cargo.envs([
-            ("CI", ci),
+            ("DEV_IN_CI", ci),
             ("CARGO_INCREMENTAL", "1"),
             ("RUSTC_WRAPPER", RUSTC_WRAPPER),
         ]);
