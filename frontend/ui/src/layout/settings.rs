@@ -12,11 +12,11 @@ use crate::visitor::Visitor;
 #[rustfmt::skip]
 const GROUPS: [(&str, &[&str]); 6] = [
     ("General", &[]),
-    ("Access", &["applications", "blocked_users", "collaboration", "emails", "invitations", "keys", "passkeys", "scim", "security", "service_accounts", "sso", "two_factor", "users"]),
-    ("Code", &["advisories", "archiving", "branches", "deleted", "labels", "pulls", "registry-aliases", "repos", "rulesets", "security_analysis", "tags", "transfers"]),
+    ("Access", &["applications", "blocked_users", "collaboration", "emails", "invitations", "ip_allow_list", "keys", "passkeys", "scim", "security", "service_accounts", "sso", "two_factor", "users"]),
+    ("Code", &["advisories", "archiving", "branches", "deleted", "labels", "properties", "pulls", "registry-aliases", "repos", "rule-insights", "rulesets", "security_analysis", "tags", "transfers"]),
     ("Integrations", &["action-sources", "actions", "apps", "automations", "hooks", "mirrors", "oauth", "unserved-calls"]),
-    ("Operations", &["backups", "cluster", "jobs", "load", "storage"]),
-    ("Records", &["audit", "usage"]),
+    ("Operations", &["backups", "cluster", "jobs", "load", "read-only", "storage"]),
+    ("Records", &["audit", "audit-stream", "usage"]),
 ];
 
 fn group_of(link: &Link) -> usize {
