@@ -10,6 +10,7 @@ use platform_db::DbError;
 use crate::accounts::Owner;
 use crate::audit::Event;
 use crate::permissions::{Access, authorize_administration};
+use crate::properties::PropertyValues;
 use crate::repositories::Edit;
 use crate::tokens::Level;
 use crate::{Action, Repositories, Repository, Unit, Viewer};
@@ -58,6 +59,10 @@ pub enum OwnerChange<'a> {
     Transfer(&'a Repository, &'a Owner),
     /// The organisation deletes this custom property. It concerns all rulesets that select by it.
     DeleteProperty(&'a Owner, &'a str),
+    /// The organisation changes the default of this custom property. It concerns the site's rulesets that select by it.
+    ChangeDefault(&'a Owner, &'a str),
+    /// The repository's custom properties get these values. It concerns the site's rulesets.
+    SetProperties(&'a Repository, &'a PropertyValues),
 }
 
 /// Lets only their holders free a repository from rules. Returns the event that records it, or the reason for a refusal.

@@ -126,6 +126,18 @@ impl ProtectionSource for Source {
                 let lost = all.iter().find(|it| it.conditions.names_property(name));
                 lost.map(|it| lost_rule(it, "delete the property"))
             }
+            OwnerChange::ChangeDefault(owner, name) => {
+                let all = store.active_for_owner(owner).await?;
+                let mut of_site = all.iter().filter(|it| it.source == RulesetSource::Site);
+                let lost = of_site.find(|it| it.conditions.names_property(name));
+                lost.map(|it| lost_rule(it, "change the default"))
+            }
+            OwnerChange::SetProperties(repository, values) => {
+                let all = store.applying(repository, Purpose::Enforce).await?;
+                let mut of_site = all.iter().filter(|it| it.source == RulesetSource::Site);
+                let lost = of_site.find(|it| !it.conditions.matches_properties(values));
+                lost.map(|it| lost_rule(it, "change the values"))
+            }
             OwnerChange::Transfer(repository, to) => {
                 let mut all = store.applying(repository, Purpose::Enforce).await?;
                 all.retain(|it| it.source == RulesetSource::Site);

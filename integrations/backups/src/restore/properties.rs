@@ -42,7 +42,7 @@ pub(super) async fn restore(
         };
         let shown = Vec::from_iter(value.iter().map(|it| format!("{name}={it}")));
         match properties
-            .prepare(owner, Editor::Owner, vec![(name, value)])
+            .prepare(owner, Editor::Site, vec![(name, value)])
             .await
         {
             // It was defined again with another type.

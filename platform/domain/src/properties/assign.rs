@@ -9,16 +9,19 @@ use crate::limits::{
     PROPERTY_VALUES_PER_CHANGE,
 };
 use crate::organizations::Change;
-use crate::permissions::{Audience, authorize_organization};
+use crate::permissions::{Audience, authorize_administration, authorize_organization};
 use crate::properties::{
-    Definition, EditableBy, Problem, Properties, PropertyError, PropertyValue,
+    Definition, EditableBy, Problem, Properties, PropertyError, PropertyValue, PropertyValues,
 };
+use crate::protection::OwnerChange;
 use crate::tokens::Level;
 use crate::{Access, AccountId, Namespace, Organizations, Repository, Viewer};
 
 /// The role of a caller who may administer a repository, and wants to set its values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Editor {
+    /// The caller may also administer the site, and so take repositories out of its rulesets.
+    Site,
     /// The caller may change the organisation's settings, with the credentials of this request.
     Owner,
     /// The caller administers only the repository.
@@ -28,7 +31,9 @@ pub enum Editor {
 impl Editor {
     /// Returns a viewer's role, in a namespace that was loaded for that viewer.
     pub fn of(viewer: &Viewer, namespace: &Namespace) -> Self {
+        let is_of_site = authorize_administration(viewer, Level::Write) == Access::Granted;
         match authorize_organization(viewer, Audience::Owners, Level::Write, namespace) {
+            Access::Granted if is_of_site => Self::Site,
             Access::Granted => Self::Owner,
             _ => Self::Administrator,
         }
@@ -47,7 +52,7 @@ impl Editor {
 
     /// Returns whether it may set and remove a property's values.
     pub fn may_set(self, definition: &Definition) -> bool {
-        self == Self::Owner || definition.editable_by == EditableBy::OwnersAndAdministrators
+        self != Self::Administrator || definition.editable_by == EditableBy::OwnersAndAdministrators
     }
 }
 
@@ -55,6 +60,7 @@ impl Editor {
 #[derive(Clone, Debug)]
 pub struct Assignment {
     owner: AccountId,
+    editor: Editor,
     entries: Vec<Entry>,
 }
 
@@ -64,6 +70,7 @@ struct Entry {
     /// The revision of the definition against which the value was checked.
     revision: i64,
     value: Option<PropertyValue>,
+    default: Option<PropertyValue>,
 }
 
 impl Entry {
@@ -107,9 +114,14 @@ impl Properties {
                 name: definition.name.clone(),
                 revision: found.revision,
                 value: value.map_err(|problem| problem.of(&definition.name))?,
+                default: definition.default_value.clone(),
             });
         }
-        Ok(Assignment { owner, entries })
+        Ok(Assignment {
+            owner,
+            editor,
+            entries,
+        })
     }
 
     /// Stores the values for all of the repositories or none. Their other values stay. A repository may still be
@@ -132,6 +144,17 @@ impl Properties {
         let values: usize = entries.iter().map(|it| it.items().len()).sum();
         if values * repositories.len() > PROPERTY_VALUES_PER_CHANGE {
             return Err(PropertyError::TooLarge);
+        }
+        let restricted = match assignment.editor {
+            Editor::Site => &[],
+            _ => repositories,
+        };
+        for repository in restricted {
+            let values = assignment.applied_to(&self.values(repository.key).await?);
+            let change = OwnerChange::SetProperties(repository, &values);
+            if let Some(rule) = self.lost_rule(change).await? {
+                return Err(PropertyError::LeavesRuleset(rule.label));
+            }
         }
         let mut change = Change::<PropertyError>::new();
         let unchanged = "SELECT name_key FROM custom_properties WHERE owner_id = $1";
@@ -158,6 +181,19 @@ impl Assignment {
     /// Returns whether it names no property.
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
+    }
+
+    /// Returns the values that are in effect after it.
+    fn applied_to(&self, before: &PropertyValues) -> PropertyValues {
+        let is_kept = |name: &str| self.entries.iter().all(|it| it.name != name);
+        let kept = before.iter().filter(|it| is_kept(it.0));
+        let changed = self
+            .entries
+            .iter()
+            .filter_map(|it| Some((it.name.as_str(), it.value.as_ref().or(it.default.as_ref())?)));
+        let all = kept.chain(changed);
+        all.map(|(name, value)| (name.to_owned(), value.clone()))
+            .collect()
     }
 
     fn statements(&self, repositories: &[Repository]) -> Vec<Statement> {

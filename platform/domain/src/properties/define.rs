@@ -103,6 +103,12 @@ impl Properties {
                 }
                 Some(_) => "custom_property.edit",
             };
+            let new_default = OwnerChange::ChangeDefault(organization, &new.name);
+            if old.is_some_and(|it| it.definition.default_value != new.default_value)
+                && let Some(rule) = self.lost_rule(new_default).await?
+            {
+                return Err(Problem::SelectedBy(rule.label).of(&new.name));
+            }
             change.require(self.store(owner, new, old), PropertyError::Changed);
             if let Some(old) = old {
                 remove_choices(&mut change, owner, &old.definition, new);
@@ -128,9 +134,7 @@ impl Properties {
             return Err(missing);
         }
         let deletion = OwnerChange::DeleteProperty(organization, name);
-        if let Some(rules) = &self.rules
-            && let Some(rule) = rules.lost_by_owner(deletion).await?
-        {
+        if let Some(rule) = self.lost_rule(deletion).await? {
             return Err(Problem::SelectedBy(rule.label).of(name));
         }
         let (owner, key) = (organization.id, name.to_ascii_lowercase());

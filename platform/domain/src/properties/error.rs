@@ -23,6 +23,9 @@ pub enum PropertyError {
     /// There are no repositories, or over [`PROPERTY_REPOSITORIES_PER_CHANGE`].
     #[error("name 1 to {PROPERTY_REPOSITORIES_PER_CHANGE} repositories of the organisation")]
     Repositories,
+    /// This ruleset of the site would stop applying to a repository.
+    #[error("the {0} would no longer apply; ask a site administrator to change the values")]
+    LeavesRuleset(String),
     /// The change does not fit into one batch.
     #[error(
         "the request changes too many properties, or more than {PROPERTY_VALUES_PER_CHANGE} values: split it"
@@ -103,7 +106,8 @@ impl PropertyError {
             Self::Refused {
                 problem: Problem::OwnersOnly,
                 ..
-            } => Failure::Forbidden,
+            }
+            | Self::LeavesRuleset(_) => Failure::Forbidden,
             Self::Refused { .. } | Self::TooMany | Self::Repositories | Self::TooLarge => {
                 Failure::Invalid
             }

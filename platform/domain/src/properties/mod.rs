@@ -15,9 +15,9 @@ mod error;
 mod tests;
 mod values;
 
-use platform_db::Db;
+use platform_db::{Db, DbError};
 
-use crate::protection::ProtectedBranches;
+use crate::protection::{LostRule, OwnerChange, ProtectedBranches};
 
 pub use assign::{Assignment, Editor};
 pub use definition::{Definition, EditableBy};
@@ -37,9 +37,16 @@ impl Properties {
         Self { db, rules: None }
     }
 
-    /// Keeps the properties by which these rules select from being deleted.
+    /// Refuses the changes that would take repositories out of these rules.
     pub(crate) fn with_rules(mut self, rules: ProtectedBranches) -> Self {
         self.rules = Some(rules);
         self
+    }
+
+    async fn lost_rule(&self, change: OwnerChange<'_>) -> Result<Option<LostRule>, DbError> {
+        match &self.rules {
+            Some(rules) => rules.lost_by_owner(change).await,
+            None => Ok(None),
+        }
     }
 }

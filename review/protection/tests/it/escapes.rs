@@ -1,7 +1,9 @@
 //! Changes that would free a branch or a repository from a ruleset.
 
+use std::slice;
+
 use domain::Viewer;
-use domain::properties::{Definition, Problem, PropertyError};
+use domain::properties::{Definition, Editor, Problem, PropertyError, PropertyValue};
 use domain::protection::OwnerChange;
 use platform_testkit::{TestForge, api};
 use serde_json::json;
@@ -40,12 +42,37 @@ async fn an_owner_cannot_rename_transfer_or_delete_its_way_out_of_a_ruleset() {
     };
     forge
         .properties
-        .define(&app.owner, vec![tier])
+        .define(&app.owner, vec![tier.clone()])
         .await
         .unwrap();
     let mut document = ruleset("Gold", &["deletion"]);
     document["conditions"]["repository_property"] =
         json!({ "include": [{ "name": "Tier", "property_values": ["gold"] }] });
+    let set = async |editor: Editor, value: Option<&str>| {
+        let value = value.map(|it| PropertyValue::One(it.to_owned()));
+        let values = vec![("tier".to_owned(), value)];
+        let prepared = forge.properties.prepare(app.owner.id, editor, values).await;
+        forge
+            .properties
+            .assign(&prepared.unwrap(), slice::from_ref(&app))
+            .await
+    };
+    let of_site = add(&project, OF_SITE, document.clone()).await;
+    set(Editor::Owner, Some("gold")).await.unwrap();
+    for value in [None, Some("silver")] {
+        let refused = set(Editor::Owner, value).await;
+        assert!(matches!(refused, Err(PropertyError::LeavesRuleset(_))));
+    }
+    set(Editor::Site, None).await.unwrap();
+    let with_default = Definition {
+        default_value: Some(PropertyValue::One("silver".to_owned())),
+        ..tier
+    };
+    let refused = forge.properties.define(&app.owner, vec![with_default]);
+    let refusal = refused.await.unwrap_err().to_string();
+    assert!(refusal.contains("selects repositories by it"), "{refusal}");
+    add(&project, &of_site, json!({ "enforcement": "disabled" })).await;
+
     let path = add(&project, OF_ACME, document).await;
     let refused = forge.properties.delete(&app.owner, "tier").await;
     assert!(matches!(
