@@ -62,10 +62,11 @@ impl Lenient<'_> {
 }
 
 macro_rules! integers {
-    ($($method:ident)*, $visit:ident, $minimum:expr) => {
+    ($($method:ident $type:ty),*; $visit:ident, $minimum:expr) => {
         $(fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-            let number = self.integer()?.max($minimum).try_into();
-            visitor.$visit(number.map_err(|_| Error::custom("the number is too large"))?)
+            let number = <$type>::try_from(self.integer()?.max($minimum));
+            let refusal = |_| Error::custom(format!("the number is too large; the limit is {}", <$type>::MAX));
+            visitor.$visit(number.map_err(refusal)?.into())
         })*
     };
 }
@@ -81,9 +82,9 @@ macro_rules! strict {
 impl<'de> Deserializer<'de> for Lenient<'de> {
     type Error = Error;
 
-    integers!(deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64, visit_i64, i128::MIN);
+    integers!(deserialize_i8 i8, deserialize_i16 i16, deserialize_i32 i32, deserialize_i64 i64; visit_i64, i128::MIN);
     // Gitea's clients send -1 for "no value", and its handlers treat that like 0.
-    integers!(deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64, visit_u64, 0);
+    integers!(deserialize_u8 u8, deserialize_u16 u16, deserialize_u32 u32, deserialize_u64 u64; visit_u64, 0);
     strict!(deserialize_any deserialize_str deserialize_string);
 
     serde::forward_to_deserialize_any! {
