@@ -115,7 +115,7 @@ impl Platform {
         let versions = "SELECT p.type, p.name, v.version, v.downloads AS total_downloads \
             FROM registry_packages p JOIN registry_versions v ON v.package_id = p.id \
             WHERE p.owner_id = $1 AND p.tombstone = 0 AND p.repository_id = $2 AND v.deletion IS NULL \
-            AND v.downloaded >= $3 ORDER BY v.downloads DESC, v.id LIMIT $4";
+            AND v.downloaded >= $3 AND v.downloads > 0 ORDER BY v.downloads DESC, v.id LIMIT $4";
         let (owner, start) = (repository.owner.id, day * DAY_MILLIS);
         let versions = sql!(versions, owner, repository.key, start, VERSIONS_PER_EVENT);
         let versions: Vec<VersionDownloads> = self.db.fetch_all(versions).await?;

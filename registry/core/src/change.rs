@@ -90,6 +90,16 @@ impl Registry {
             self.db.now(),
             package,
         ));
+        let is_migrated = crate::Migration::current().is_some();
+        if let Some(version) = version.filter(|_| is_migrated && change == Change::Published) {
+            // It keeps the source's date but not its uses, so retention counts from its arrival.
+            batch.push(sql!(
+                "UPDATE registry_versions SET downloaded = $1 WHERE package_id = $2 AND version = $3",
+                self.db.now(),
+                package,
+                version,
+            ));
+        }
         let event = PackageChanged {
             id: self.db.new_id(),
             package,
@@ -97,7 +107,7 @@ impl Registry {
             tags,
             change,
             actor: viewer.account(),
-            is_migrated: crate::Migration::current().is_some(),
+            is_migrated,
         };
         event.publish(&self.db, batch)
     }

@@ -1,4 +1,4 @@
-//! Finding a version's file in one query, and counting downloads.
+//! Finding a version's file in one query, and recording downloads and other uses.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -59,7 +59,7 @@ impl Download {
 
 type Counts = BTreeMap<(PackageId, VersionId), u64>;
 
-/// Downloads that this frontend has not yet written to the database.
+/// The used versions that this frontend has not yet written to the database, with their downloads.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PendingDownloads(Arc<Mutex<Counts>>);
 
@@ -135,13 +135,27 @@ impl Registry {
         self.count_version(download.package_id, download.version_id);
     }
 
-    /// Counts a download of a version in memory.
-    pub fn count_version(&self, package: PackageId, version: VersionId) {
-        let downloads = self.downloads.clone();
-        scope::defer(Box::new(move || downloads.add((package, version), 1)));
+    /// Records in memory that a client relies on a file's version, whether or not it fetches the file.
+    pub fn note_file_use(&self, download: &Download) {
+        self.note_use(download.package_id, download.version_id);
     }
 
-    /// Writes the counted downloads to the database. Counts that were certainly not written are
+    /// Counts a download of a version in memory. It is also a use.
+    pub fn count_version(&self, package: PackageId, version: VersionId) {
+        self.add_pending((package, version), 1);
+    }
+
+    /// Records in memory that a client relies on a version. The column `downloaded` holds the last use.
+    pub fn note_use(&self, package: PackageId, version: VersionId) {
+        self.add_pending((package, version), 0);
+    }
+
+    fn add_pending(&self, key: (PackageId, VersionId), count: u64) {
+        let downloads = self.downloads.clone();
+        scope::defer(Box::new(move || downloads.add(key, count)));
+    }
+
+    /// Writes the uses and downloads to the database. Counts that were certainly not written are
     /// kept for the next flush. It first waits for a flush in progress, so that all earlier counts are
     /// written when it returns.
     #[boxed::future]
@@ -153,7 +167,7 @@ impl Registry {
         for (index, chunk) in counts.chunks(FLUSH_VERSIONS).enumerate() {
             let mut batch = Batch::new();
             for ((package, version), count) in chunk {
-                batch.extend(add_downloads((*package, *version), *count, self.db.now()));
+                batch.extend(record_use((*package, *version), *count, self.db.now()));
             }
             if let Err(error) = self.db.execute(batch).await {
                 tracing::warn!(%error, "failed to write download counts, retrying at the next flush");
@@ -167,24 +181,24 @@ impl Registry {
     }
 }
 
-/// Returns the statements that count downloads of a version, which may have been purged.
-fn add_downloads(
+/// Returns the statements that record the use and the downloads of a version, which may have been purged.
+fn record_use(
     (package, version): (PackageId, VersionId),
     count: u64,
     now: Timestamp,
-) -> [Statement; STATEMENTS_PER_COUNT] {
+) -> impl Iterator<Item = Statement> {
     let add = "downloads = downloads + $1 WHERE id = $2";
-    [
-        sql!(
-            format!("UPDATE registry_packages SET {add}"),
-            count,
-            package
-        ),
+    let statements: [Statement; STATEMENTS_PER_COUNT] = [
         sql!(
             format!("UPDATE registry_versions SET downloaded = $3, {add}"),
             count,
             version,
             now
+        ),
+        sql!(
+            format!("UPDATE registry_packages SET {add}"),
+            count,
+            package
         ),
         sql!(
             "INSERT INTO registry_downloads (package_id, day, downloads) \
@@ -195,5 +209,7 @@ fn add_downloads(
             count,
             package,
         ),
-    ]
+    ];
+    let needed = if count == 0 { 1 } else { STATEMENTS_PER_COUNT };
+    statements.into_iter().take(needed)
 }

@@ -15,6 +15,7 @@ pub const SCHEMA: Schema = Schema {
         ("publish policy", PUBLISH_POLICY),
         ("unchecked metadata", UNCHECKED),
         ("partial indexes", PARTIAL_INDEXES),
+        ("packages by id", PACKAGES_BY_ID),
     ],
 };
 
@@ -184,3 +185,7 @@ const UNCHECKED: &str =
 
 const PARTIAL_INDEXES: &str =
     "ALTER TABLE registry_owners ADD COLUMN allow_partial_indexes BIGINT NOT NULL DEFAULT 0";
+
+/// Lets a job page through an owner's packages.
+const PACKAGES_BY_ID: &str =
+    "CREATE INDEX registry_packages_by_id ON registry_packages (owner_id, tombstone, id)";

@@ -43,8 +43,10 @@ impl Revision {
                 format!("{name} is at the yanked commit {id}, which only its id selects: {reason}");
             return Err(Error::forbidden(message).into());
         }
+        let commit = context.whole_release(&package, commit).await?;
+        context.note_use(&commit);
         Ok(Self {
-            commit: context.whole_release(&package, commit).await?,
+            commit,
             origin: Origin::Local(package),
         })
     }

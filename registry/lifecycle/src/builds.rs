@@ -1,7 +1,5 @@
 //! The builds inside one version, such as the timestamped ones of a Maven snapshot.
 
-use std::collections::{BTreeMap, HashSet};
-
 use frontend_core::permission::Write;
 use platform_db::sql;
 use registry_core::{Authorized, Package, RegistryError, VersionId};
@@ -12,7 +10,7 @@ use crate::limits::{FILES_PER_QUERY, MAX_BUILD_FILES};
 use crate::module::Lifecycle;
 
 /// The files that were deployed together.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Build {
     pub(crate) name: String,
     pub(crate) files: Vec<String>,
@@ -21,7 +19,6 @@ pub(crate) struct Build {
     pub(crate) published: Timestamp,
     /// Whether it has a file that no later build supersedes, so that clients still resolve to it.
     pub(crate) is_current: bool,
-    roles: Vec<String>,
 }
 
 impl Lifecycle {
@@ -36,24 +33,20 @@ impl Lifecycle {
         let Some(format) = format.filter(|it| it.has_builds() && it.is_prerelease(version)) else {
             return Ok(Vec::new());
         };
-        let mut builds = BTreeMap::<_, Build>::new();
-        for (name, size, published) in self.files_of(id).await? {
-            if let Some(file) = format.build_of(&package.name, version, &name) {
-                let build = builds.entry((file.number, file.build.clone())).or_default();
-                build.name = file.build;
-                build.files.push(name);
-                build.roles.push(file.role);
-                build.size += size;
-                build.published = build.published.max(published);
+        let files = self.files_of(id).await?;
+        let dated = Vec::from_iter(files.iter().map(|(name, _, time)| (name.as_str(), *time)));
+        let builds = format.builds(&package.name, version, &dated).into_iter();
+        let builds = builds.map(|build| {
+            let own = || build.files.iter().map(|at| &files[*at]);
+            Build {
+                files: own().map(|file| file.0.clone()).collect(),
+                size: own().map(|file| file.1).sum(),
+                published: own().map(|file| file.2).max().unwrap_or_default(),
+                is_current: build.is_current,
+                name: build.name,
             }
-        }
-        let (mut builds, mut seen) = (Vec::from_iter(builds.into_values().rev()), HashSet::new());
-        for build in &mut builds {
-            let before = seen.len();
-            seen.extend(build.roles.drain(..));
-            build.is_current = seen.len() > before;
-        }
-        Ok(builds)
+        });
+        Ok(builds.collect())
     }
 
     /// Lists the builds of a version by its name.

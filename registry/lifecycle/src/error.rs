@@ -3,10 +3,12 @@
 use domain::automations::Pause;
 use domain::secrets::SecretError;
 use frontend_core::error::ToFailure;
+use frontend_core::portable::PortableError;
 use http::StatusCode;
 use platform_blobs::BlobError;
 use platform_db::{DbError, Failure};
 use registry_core::{RegistryError, Visibility};
+use registry_upstream::UpstreamError;
 
 pub(crate) type Result<T, E = Error> = std::result::Result<T, E>;
 
@@ -35,11 +37,26 @@ pub(crate) enum Error {
     Invalid { field: &'static str, rule: String },
     #[error("the rule is paused; resume it first")]
     Paused,
+    #[error("the rule is running; wait until it has ended")]
+    Running,
+    #[error(
+        "the rule would remove something other than the preview showed; check a new preview, and run it again"
+    )]
+    PlanChanged,
     #[error("{}", .0.refusal("rule"))]
     Unauthorized(Pause),
     /// The bundle is truncated, damaged or no bundle at all.
     #[error("{0}")]
     Bundle(String),
+    /// A bundle of caches does not fit this site.
+    #[error("the bundle cannot be imported: {0}")]
+    NotImported(String),
+    #[error(
+        "only a site administrator may export or import advisories and actions; a token needs read:admin or write:admin"
+    )]
+    SiteDataForbidden,
+    #[error("a later export of the same cache has started")]
+    Superseded,
     /// The target of a replication gave no response, or one with this status.
     #[error("{1}")]
     Target(Option<StatusCode>, String),
@@ -47,6 +64,10 @@ pub(crate) enum Error {
     Secret(#[from] SecretError),
     #[error(transparent)]
     Registry(#[from] RegistryError),
+    #[error(transparent)]
+    Upstream(#[from] UpstreamError),
+    #[error(transparent)]
+    Portable(#[from] PortableError),
 }
 
 /// Returns the error for a field that breaks a rule.
@@ -86,11 +107,17 @@ impl ToFailure for Error {
                 Failure::Conflict
             }
             Self::Invalid { .. } | Self::Bundle(_) => Failure::Invalid,
-            Self::Paused | Self::Unauthorized(_) => Failure::Conflict,
+            Self::Paused | Self::Running | Self::PlanChanged | Self::Unauthorized(_) => {
+                Failure::Conflict
+            }
             // Unlike `Unavailable`, this kind is not logged as a failure of the storage tier.
             Self::Target(..) => Failure::Overloaded,
             Self::Secret(error) => error.failure(),
             Self::Registry(error) => error.failure(),
+            Self::Upstream(error) => error.failure(),
+            Self::Portable(error) => error.failure(),
+            Self::NotImported(_) | Self::Superseded => Failure::Conflict,
+            Self::SiteDataForbidden => Failure::Forbidden,
         }
     }
 }

@@ -20,8 +20,17 @@ pub(crate) const PACKAGES_PER_BATCH: u32 = 50;
 /// The versions that one query lists.
 pub(crate) const VERSIONS_PER_QUERY: u32 = 2000;
 
-/// The versions that one run of the retention job deletes.
+/// The ids that one query names.
+pub(crate) const IDS_PER_QUERY: usize = 500;
+
+/// The versions that one run of the retention job deletes, unless their package is large.
 pub(crate) const DELETIONS_PER_RUN: usize = 100;
+
+/// The runs into which the job divides a large package.
+pub(crate) const BATCHES_PER_PACKAGE: usize = 10;
+
+/// How long after its last use a preview warns of the removal of a version.
+pub(crate) const RECENT_USE: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 /// The most packages that a preview examines.
 pub(crate) const MAX_PREVIEW_PACKAGES: usize = 2000;
@@ -34,6 +43,21 @@ pub(crate) const MAX_ALIASES: u32 = 5000;
 
 /// The largest JSON entry of a bundle.
 pub(crate) const MAX_RECORD_BYTES: u64 = 16 << 20;
+
+/// The most hashes that an export remembers, to write each file once.
+pub(crate) const MAX_WRITTEN_HASHES: usize = 400_000;
+
+/// The most parts of a bundle of caches: an owner's remotes, the advisories and the actions.
+pub(crate) const MAX_PARTS: usize = 202;
+
+/// The items of a cache that an export compares at once with those that it has exported.
+pub(crate) const ITEMS_PER_SCAN: usize = 500;
+
+/// The most items of a cache in one entry of a bundle.
+pub(crate) const ITEMS_PER_ENTRY: usize = 50;
+
+/// The most bytes of their data, unless there is only one.
+pub(crate) const BYTES_PER_ENTRY: u64 = 2 << 20;
 
 /// The most problems that the report of an import lists. It counts all of them.
 pub(crate) const MAX_PROBLEMS: usize = 200;
@@ -53,7 +77,7 @@ pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 /// The time limit of the request after which a target joins the pieces of a file.
 pub(crate) const JOIN_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 
-/// The time after which a replication lets other jobs run.
+/// The time after which a rule lets other jobs run.
 pub(crate) const RUN_DURATION: Duration = Duration::from_secs(5 * 60);
 
 /// The delay after a replication's first failure. It doubles with each further one.

@@ -25,6 +25,7 @@ pub(crate) struct Item {
     pub(crate) size: u64,
     pub(crate) created: Timestamp,
     pub(crate) changed: Timestamp,
+    /// The time of its last use. A tag has none.
     pub(crate) downloaded: Option<Timestamp>,
     files: u64,
     /// The time at which its last file was added.
@@ -72,6 +73,10 @@ impl Outline {
         self.items.iter().filter(|item| item.is_live()).collect()
     }
 
+    pub(crate) fn get(&self, id: VersionId) -> Option<&Item> {
+        self.positions.get(&id).map(|at| &self.items[*at])
+    }
+
     /// Returns `roots` and all that they need, each after its target or parts.
     pub(crate) fn with_parts<'a>(&'a self, roots: &[&'a Item]) -> Vec<&'a Item> {
         let (mut ordered, mut seen) = (Vec::new(), HashSet::new());
@@ -81,8 +86,8 @@ impl Outline {
                 ordered.push(item);
             } else if seen.insert(item.id) {
                 stack.push((item, true));
-                let children = item.children().filter_map(|id| self.positions.get(&id));
-                stack.extend(children.map(|position| (&self.items[*position], false)));
+                let children = item.children().filter_map(|id| self.get(id));
+                stack.extend(children.map(|child| (child, false)));
             }
         }
         ordered

@@ -19,7 +19,7 @@ use crate::error::{Error, Result, invalid};
 use crate::limits::{DAY, MAX_MESSAGE_CHARS, MAX_RULES};
 use crate::module::Lifecycle;
 use crate::replication::Replication;
-use crate::retention::Retention;
+use crate::retention::{Retention, ShownPlan};
 
 /// The kind of a replication's token in `module_secrets`.
 pub(crate) const SECRET_KIND: &str = "registry_replication";
@@ -98,8 +98,14 @@ pub(crate) struct Status {
     pub(crate) failures: u32,
     /// The id of the package after which an unfinished retention run continues.
     pub(crate) cursor: Option<i64>,
-    /// The versions that the latest retention run removed.
+    /// The plan to which an unfinished retention run is limited.
+    pub(crate) shown: Option<ShownPlan>,
+    /// The start of the latest retention run.
+    pub(crate) started: Option<Timestamp>,
+    /// The versions, images or builds that it removed.
     pub(crate) removed: u64,
+    pub(crate) removed_tags: u64,
+    /// The bytes that this frees.
     pub(crate) removed_bytes: u64,
     /// The time at which a replication judges the versions that it has withheld again.
     pub(crate) recheck: Option<Timestamp>,
@@ -117,7 +123,7 @@ pub(crate) fn one_line(message: &str) -> String {
     printable.take(MAX_MESSAGE_CHARS).collect()
 }
 
-fn event<S: Settings>(action: &'static str, access: &Access, id: RuleId) -> Event {
+pub(crate) fn event<S: Settings>(action: &'static str, access: &Access, id: RuleId) -> Event {
     let event = Event::new(action, &access.owner().name).owner(access.owner().id);
     event.detail("kind", S::KIND).detail("rule", id)
 }
@@ -221,8 +227,12 @@ impl Lifecycle {
         Ok(())
     }
 
-    /// Starts a rule now. A replication compares every version with the target again.
-    pub(crate) async fn run_rule<S: Settings>(&self, access: &Access, id: RuleId) -> Result<()> {
+    /// Returns a rule unless it is paused.
+    pub(crate) async fn runnable_rule<S: Settings>(
+        &self,
+        access: &Access,
+        id: RuleId,
+    ) -> Result<Rule<S>> {
         let rule = self.rule::<S>(access, id).await?;
         if let Some(pause) = rule.pause {
             return Err(Error::Unauthorized(pause));
@@ -230,6 +240,12 @@ impl Lifecycle {
         if rule.settings.is_paused() {
             return Err(Error::Paused);
         }
+        Ok(rule)
+    }
+
+    /// Starts a rule now. A replication compares every version with the target again.
+    pub(crate) async fn run_rule<S: Settings>(&self, access: &Access, id: RuleId) -> Result<()> {
+        self.runnable_rule::<S>(access, id).await?;
         let mut batch = Batch::from(vec![
             sql!(
                 "UPDATE registry_sent_versions SET fingerprint = '' WHERE rule_id = $1",

@@ -11,8 +11,8 @@ pub(crate) const SCHEMA: Schema = Schema {
     migrations: &[("rules", RULES)],
 };
 
-/// `settings` and `status` are JSON, and only the rule's job writes `status`. `due` is the time of
-/// the next scheduled run. A replication's token is in `module_secrets`.
+/// `settings` and `status` are JSON, and the rule's job writes `status`, unless a preview's plan starts it.
+/// `due` is the time of the next scheduled run. A replication's token is in `module_secrets`.
 ///
 /// The other tables hold what a replication has sent, and outlive the packages and versions that
 /// they name. A package is pending while its `revision` differs, and a version while its

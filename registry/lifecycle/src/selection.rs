@@ -124,7 +124,7 @@ impl Lifecycle {
         selection: &Selection,
         id: i64,
     ) -> Result<Vec<Package>> {
-        let order = "AND p.id + 0 > $1 ORDER BY p.id + 0 LIMIT $2";
+        let order = "AND p.id > $1 ORDER BY p.id LIMIT $2";
         let query = SqlBuilder::new(select_packages())
             .push(sql!("WHERE"))
             .push(selection.condition())

@@ -62,6 +62,7 @@ async fn list(kind: Kind, context: &Context, name: &str) -> Result<Response> {
 async fn describe(kind: Kind, context: &Context, name: &str, version: &str) -> Result<Response> {
     let package = context.package(name).await?;
     let release = find(&package, version)?;
+    context.note_use(release);
     if kind == Kind::TensorFlow
         && let Some(format) = tensorflow::requested_format(context)?
     {
@@ -78,6 +79,7 @@ async fn download(kind: Kind, context: &Context, path: [&str; 3]) -> Result<Resp
     let [name, version, file] = path;
     let package = context.package(name).await?;
     let release = find(&package, version)?;
+    context.note_use(release);
     let by_url = || (release.files.iter()).find(|it| index::url_name(kind, it) == file);
     let missing = || Error::not_found(format!("{name} {version} has no file {file}"));
     let file = release.file(file).or_else(by_url).ok_or_else(missing)?;

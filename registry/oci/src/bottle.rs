@@ -75,12 +75,13 @@ impl<'a> Bottle<'a> {
             .open_for_pull(&context.caller().await?, &image)
             .await?;
         let (registry, limit) = (&context.registry, MAX_MANIFEST_BYTES as u64);
-        let Some((_, content)) = registry
+        let Some((download, content)) = registry
             .read_file(&access, &tag, MANIFEST_FILE, limit)
             .await?
         else {
             return Ok(None);
         };
+        registry.note_file_use(&download);
         let index: Value = serde_json::from_slice(&content).unwrap_or_default();
         let wanted = format!("{version}.{}{}", self.platform, self.rebuild);
         let manifests = index["manifests"].as_array().into_iter().flatten();

@@ -59,14 +59,16 @@ pub(crate) async fn manifest(
     let (pulled, is_gated) = tokio::join!(context.pull(image, lookup), is_gated);
     let (caller, found) = pulled?;
     let download = found.ok_or_else(unknown)?;
+    let is_pushing = context.parts.method == Method::HEAD && caller.scopes.is_for_push(image);
     // A client that pushes would skip the whole image.
-    if context.parts.method == Method::HEAD
-        && caller.scopes.is_for_push(image)
-        && (context.registry.has_lost_files(download.version_id)).await?
-    {
+    if is_pushing && (context.registry.has_lost_files(download.version_id)).await? {
         return Err(unknown());
     }
-    let download = rolled_out(context, &caller, (image, reference), download).await?;
+    // A client that pushes skips the manifest if `HEAD` says that the tag has it already.
+    let download = match is_pushing {
+        true => download,
+        false => rolled_out(context, &caller, (image, reference), download).await?,
+    };
     if is_gated? && let Some(gate) = gate {
         let requested = RequestedImage {
             key: image.key(),
@@ -79,6 +81,9 @@ pub(crate) async fn manifest(
     let mut response = serve(context, &caller, &download.blob(), &download.version).await?;
     if response.status() == StatusCode::OK && context.parts.method == Method::GET {
         context.registry.count_download(&download);
+    } else if !is_pushing {
+        // A node that has an image only checks its tag.
+        context.registry.note_file_use(&download);
     }
     let headers = response.headers_mut();
     if let Ok(media_type) = Summary::decode(&download.metadata).media_type.try_into() {
@@ -121,9 +126,7 @@ async fn rolled_out(
             && rollout.from == stable.version
             && rollout.includes(&caller.viewer, context.peer())
     });
-    // A client that pushes skips the manifest if `HEAD` says that the tag has it already.
-    let is_pushing = context.parts.method == Method::HEAD && caller.scopes.is_for_push(image);
-    let Some(rollout) = rollout.filter(|_| !is_pushing) else {
+    let Some(rollout) = rollout else {
         return Ok(stable);
     };
     let (registry, key) = (&context.registry, image.key());

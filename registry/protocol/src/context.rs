@@ -157,6 +157,11 @@ impl Context {
         self.viewer.user().is_none()
     }
 
+    /// Whether an import from another registry makes the request.
+    pub fn is_import(&self) -> bool {
+        registry_core::Migration::current().is_some()
+    }
+
     /// Returns the viewer's account name, or a 401 error.
     pub fn user_name(&self) -> Result<&str> {
         self.viewer

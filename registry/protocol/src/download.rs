@@ -163,6 +163,7 @@ impl Context {
         freshness: Freshness,
         key: String,
     ) -> Result<FileContent> {
+        self.note_file_use(file);
         let location = match &file.source {
             FileSource::Stored(blob, ..) => return Ok(FileContent::Local(*blob)),
             FileSource::Upstream(location) => location,

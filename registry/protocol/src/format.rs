@@ -6,6 +6,7 @@ use std::fmt::Debug;
 use async_trait::async_trait;
 use axum::response::{IntoResponse, Response};
 use chunking::DigestSet;
+use runtime::Timestamp;
 
 use crate::{Context, Error, PackageIndex, Release, Result, Upstream, VersionState};
 
@@ -56,6 +57,18 @@ pub trait Format: Debug + Send + Sync {
         false
     }
 
+    /// Returns the versions that clients take in place of the highest stable one, if they do not avoid
+    /// pre-releases. `offered` is in ascending order. Retention keeps them too.
+    fn default_prereleases<'a>(&self, _offered: &[&'a str]) -> Vec<&'a str> {
+        Vec::new()
+    }
+
+    /// The function that tells which clients a file is for, if each group of them has its own latest
+    /// version. Retention keeps all of those.
+    fn target_of(&self) -> Option<TargetOf> {
+        None
+    }
+
     /// Returns the release that a version is a build of, where each platform's build is a version of
     /// its own. Retention counts releases.
     fn release_of<'a>(&self, version: &'a str) -> &'a str {
@@ -73,9 +86,9 @@ pub trait Format: Debug + Send + Sync {
         false
     }
 
-    /// Returns the build that a file of such a version belongs to.
-    fn build_of(&self, _name: &str, _version: &str, _file: &str) -> Option<BuildFile> {
-        None
+    /// Lists the builds of such a version, newest first, given the name and upload time of each file.
+    fn builds(&self, _name: &str, _version: &str, _files: &[(&str, Timestamp)]) -> Vec<Build> {
+        Vec::new()
     }
 
     /// Returns the package and the version at a path, for upstream files that are served by their path
@@ -122,6 +135,22 @@ pub trait Format: Debug + Send + Sync {
     /// The state in which clients install a version that they name, but otherwise avoid it. Cached
     /// versions get it when their upstream removes them.
     fn removed_state(&self) -> Option<VersionState> {
+        None
+    }
+
+    /// The [marks](registry_upstream::Remote::index_marks) of the documents that an upstream lists packages in.
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// Whether clients can install a version of which only these files are cached. At least one is not metadata.
+    fn is_installable(&self, _files: &[&str]) -> bool {
+        true
+    }
+
+    /// For clients that must resolve dependencies which they do not download, names the series of which they
+    /// select one version. A series without a cached version stays offered, also by an offline remote.
+    fn resolved_series(&self, _version: &str) -> Option<String> {
         None
     }
 
@@ -234,15 +263,18 @@ pub trait Format: Debug + Send + Sync {
     }
 }
 
-/// A file's position among the builds of its version.
+/// Returns the target, such as a suite and an architecture, for which a version's file is offered.
+pub type TargetOf = fn(version: &str, file: &str) -> Option<String>;
+
+/// The files of a version that were deployed together.
 #[derive(Debug)]
-pub struct BuildFile {
-    /// The build's number. Builds are ordered by it, and then by name.
-    pub number: u32,
-    /// The build's name.
-    pub build: String,
-    /// The text that it shares with the files of later builds that supersede it.
-    pub role: String,
+pub struct Build {
+    /// Its name.
+    pub name: String,
+    /// The positions of its files in the version's list.
+    pub files: Vec<usize>,
+    /// Whether it has a file that no later build supersedes, so that clients still resolve to it.
+    pub is_current: bool,
 }
 
 /// The subject of [`Format::instructions`].

@@ -283,7 +283,9 @@ impl Copier<'_> {
     ) -> Result<(bool, String)> {
         let (kind, outcome) = (file.repository.kind.as_str(), download::Outcome::default());
         let migration = Migration {
-            published: statements.published.or(file.created),
+            // The build that a snapshot's metadata names must become newer than all that were copied.
+            published: (statements.published.or(file.created))
+                .filter(|_| !file.is_snapshot_metadata()),
             ..self.migration.clone()
         };
         let response = self.source.download(file).await?;

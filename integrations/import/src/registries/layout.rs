@@ -36,6 +36,7 @@ pub(super) fn rank(file: &File) -> u32 {
                 + 2 * u32::from(path.contains("/metadata/"))
                 + u32::from(name == "conanmanifest.txt")
         }
+        "maven" => file.is_snapshot_metadata().into(),
         "pypi" => (name.ends_with(".asc") || name.ends_with(".provenance")).into(),
         _ => (name.ends_with(".prov") || is_symbols(name)).into(),
     }

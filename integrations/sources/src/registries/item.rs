@@ -198,6 +198,13 @@ impl File {
         self.path.rsplit('/').next().unwrap_or_default()
     }
 
+    /// Returns whether it is the metadata of a Maven snapshot, which names the build that clients get.
+    pub fn is_snapshot_metadata(&self) -> bool {
+        self.repository.kind == "maven"
+            && !self.path.starts_with('.')
+            && self.path.ends_with("-SNAPSHOT/maven-metadata.xml")
+    }
+
     /// Returns whether it is an index or a checksum, which a registry computes from other files.
     fn is_derived(&self) -> bool {
         let (path, name) = (self.path.as_str(), self.name());
@@ -268,6 +275,8 @@ impl File {
     pub(super) fn into_item(mut self) -> Option<Item> {
         if self.repository.kind == "container" {
             return self.into_image();
+        } else if self.is_snapshot_metadata() {
+            // It is sent after the builds, and not stored.
         } else if self.is_derived() {
             return super::Index::of_file(&self).map(super::Index::into_item);
         } else if self.repository.allows_ivy && !self.has_maven_layout() {

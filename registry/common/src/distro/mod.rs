@@ -7,7 +7,9 @@ mod upstream;
 
 use axum::response::Response;
 pub use index::{Index, IndexWriter};
-pub use placement::{Parsed, Placed, content_in, placed, placed_name, publish, remove};
+pub use placement::{
+    Parsed, Placed, content_in, placed, placed_name, placed_target, publish, remove,
+};
 use registry_protocol::{Checksums, Context, Document, Freshness, OrInvalid, Result, Upload};
 pub use signature::{Trust, split_cleartext};
 pub use upstream::{Collector, checksum, upstream_location};

@@ -76,6 +76,12 @@ pub fn placed(release: &Release) -> impl Iterator<Item = Placed<'_>> {
     })
 }
 
+/// Returns the place and the architecture for which a marker lists a file.
+pub fn placed_target(marker: &str, architecture_of: fn(&str) -> Option<&str>) -> Option<String> {
+    let (file, place) = marker.split_once(SEPARATOR)?;
+    Some(format!("{place} {}", architecture_of(file)?))
+}
+
 /// Publishes a package in a place. `order` tells which spellings are the same version.
 #[boxed::future]
 pub async fn publish(

@@ -102,6 +102,7 @@ async fn describe(context: &Context, name: &str, version: &str) -> Result<Respon
         "latest" => package.latest(&Helm),
         _ => package.release(version),
     };
+    let release = release.inspect(|it| context.note_use(it));
     let entry = release.and_then(|release| index::entry(&package.name, release));
     let entry =
         entry.ok_or_else(|| Error::not_found(format!("{name} has no version {version}")))?;

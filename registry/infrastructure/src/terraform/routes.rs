@@ -109,7 +109,8 @@ async fn handle_module(context: &Context, name: &str, path: &[&str]) -> Result<R
 
 async fn locate(context: &Context, name: &str, version: &str) -> Result<(Package, Location)> {
     let package = context.package(name).await?;
-    let file = package.release(version).and_then(|it| it.files.first());
+    let release = package.release(version).inspect(|it| context.note_use(it));
+    let file = release.and_then(|it| it.files.first());
     let file = file.ok_or_else(|| Error::not_found(format!("{name} has no version {version}")))?;
     let location = Location::of(context, &package, file).await?;
     Ok((package, location))

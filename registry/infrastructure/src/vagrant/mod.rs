@@ -12,7 +12,8 @@ use axum::response::{IntoResponse, Response};
 use http::StatusCode;
 use registry_common::file_names::{is_name, is_plain};
 use registry_protocol::{
-    Context, DigestSet, Error, Fetch, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+    Context, DigestSet, Error, Fetch, Format, Instruction, PackageIndex, Result, Setup, TargetOf,
+    Upstream,
 };
 use serde_json::json;
 
@@ -54,6 +55,10 @@ impl Format for Vagrant {
         version::compare(a, b)
     }
 
+    fn target_of(&self) -> Option<TargetOf> {
+        Some(|_, file| Some(file.to_owned()))
+    }
+
     fn release_key(&self, version: &str) -> String {
         version::key(version)
     }
@@ -64,6 +69,10 @@ impl Format for Vagrant {
 
     fn token_parameter(&self) -> Option<&'static str> {
         Some("access_token")
+    }
+
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[r#""versions""#]
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

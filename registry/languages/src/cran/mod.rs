@@ -11,7 +11,7 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_protocol::{
-    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, TargetOf, Upstream,
 };
 
 const CRAN: &str = "https://cloud.r-project.org";
@@ -46,6 +46,10 @@ impl Format for Cran {
         (names::parse_version(a), a).cmp(&(names::parse_version(b), b))
     }
 
+    fn target_of(&self) -> Option<TargetOf> {
+        Some(|_, file| Some(file.rsplit_once('+').unwrap_or_default().0.to_owned()))
+    }
+
     fn version_at(&self, path: &[&str]) -> Option<(String, String)> {
         let file = path.last()?;
         let stem = [".tar.gz", ".tgz", ".zip"]
@@ -53,6 +57,10 @@ impl Format for Cran {
             .find_map(|it| file.strip_suffix(it))?;
         let (name, version) = stem.split_once('_')?;
         Some((name.to_owned(), version.to_owned()))
+    }
+
+    fn index_marks(&self) -> &'static [&'static str] {
+        &["\nPackage:"]
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

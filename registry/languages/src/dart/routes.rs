@@ -48,7 +48,7 @@ pub(super) async fn handle(context: &Context) -> Result<Response> {
         ("GET", [name, "files", file]) => download(context, name, file).await,
         ("GET", [name, "versions", version] | [name, version]) => {
             let package = context.package(name).await?;
-            let release = package.release(version);
+            let release = package.release(version).inspect(|it| context.note_use(it));
             let entry = release.and_then(|it| listing::entry(&package.name, it, context.site()));
             (context.respond(document(&entry.ok_or_else(|| missing(name, version))?))).await
         }

@@ -44,6 +44,10 @@ impl Format for Go {
         (names::parse_version(a), a).cmp(&(names::parse_version(b), b))
     }
 
+    fn default_prereleases<'a>(&self, offered: &[&'a str]) -> Vec<&'a str> {
+        Vec::from_iter(names::latest(offered.iter().copied()))
+    }
+
     fn is_prerelease(&self, version: &str) -> bool {
         version.contains('-')
     }
@@ -69,6 +73,29 @@ impl Format for Go {
 
     fn inspector(&self) -> Option<&'static dyn Inspector> {
         Some(&Self)
+    }
+
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[
+            "\nv0",
+            "\nv1",
+            "\nv2",
+            "\nv3",
+            "\nv4",
+            "\nv5",
+            "\nv6",
+            "\nv7",
+            "\nv8",
+            "\nv9",
+            r#""Version""#,
+            "go.sum database tree",
+        ]
+    }
+
+    fn is_installable(&self, files: &[&str]) -> bool {
+        [".info", ".mod"]
+            .iter()
+            .all(|end| files.iter().any(|it| it.ends_with(*end)))
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

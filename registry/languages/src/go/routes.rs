@@ -169,6 +169,7 @@ pub(super) async fn serve(
     let release = package
         .release(version)
         .ok_or_else(|| missing(&package.name, resource))?;
+    context.note_use(release);
     match (release.file(&format!("{version}.{extension}")), resource) {
         (None, _) => context.respond(info(version, release.published)?).await,
         (Some(file), Resource::Zip(_)) => context.download(package, file).await,

@@ -1,6 +1,6 @@
 //! The paths and file names of a Maven repository.
 
-use registry_protocol::{BuildFile, Checksums, Error, Result};
+use registry_protocol::{Checksums, Error, Result};
 
 use super::version::is_snapshot;
 
@@ -179,14 +179,9 @@ impl FilePath {
         })
     }
 
-    /// Returns the timestamped build of a snapshot that the file belongs to.
-    pub(super) fn build(&self) -> Option<BuildFile> {
-        let name = self.split(&self.file)?;
-        Some(BuildFile {
-            number: name.build?.0,
-            build: name.version.to_owned(),
-            role: format!("{}.{}", name.classifier, name.extension),
-        })
+    /// Whether the file belongs to a timestamped build of a snapshot.
+    pub(super) fn is_timestamped(&self) -> bool {
+        self.split(&self.file).is_some_and(|it| it.build.is_some())
     }
 
     /// Whether the file can be replaced: it is of a snapshot and has no timestamp.

@@ -8,6 +8,7 @@ use registry_protocol::{Error, PackageIndex, Release, ReleaseFile, Result};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::builds;
 use super::layout::{FileName, FilePath, METADATA_FILE, is_segment};
 use super::version::is_snapshot;
 
@@ -131,40 +132,59 @@ fn render_versions(package: &PackageIndex) -> String {
         + &block(1, "versioning", &versioning.concat())
 }
 
-/// Returns a snapshot's current file for each classifier and extension: that of the highest build,
+/// Returns a snapshot's timestamped builds, oldest first.
+fn builds_of<'a>(path: &FilePath, release: &'a Release) -> Vec<builds::Files<'a>> {
+    let files = release.files.iter();
+    let files = files.map(|it| (it.name.as_str(), it.published.unwrap_or_default()));
+    builds::ordered(path, &Vec::from_iter(files))
+}
+
+/// Returns a snapshot's current file for each classifier and extension: that of the newest build,
 /// or the one without a timestamp if it was uploaded later.
 pub(super) fn current_files<'a>(
     path: &FilePath,
     release: &'a Release,
 ) -> Vec<(FileName<'a>, &'a ReleaseFile)> {
-    let mut files = Vec::from_iter(
-        release
-            .files
-            .iter()
-            .filter_map(|file| Some((path.split(&file.name)?, file))),
-    );
-    files.sort_by_key(|(name, _)| (name.build.is_none(), name.build));
     let mut current = BTreeMap::<_, (FileName<'a>, &'a ReleaseFile)>::new();
-    for (name, file) in files {
-        let key = (name.classifier, name.extension);
-        if name.build.is_some()
-            || current
-                .get(&key)
-                .is_none_or(|(_, other)| other.published <= file.published)
-        {
-            current.insert(key, (name, file));
+    for (at, name) in builds_of(path, release).into_iter().flatten() {
+        current.insert(
+            (name.classifier, name.extension),
+            (name, &release.files[at]),
+        );
+    }
+    for file in &release.files {
+        if let Some(name) = path.split(&file.name).filter(|it| it.build.is_none()) {
+            let key = (name.classifier, name.extension);
+            if (current.get(&key)).is_none_or(|(_, other)| other.published <= file.published) {
+                current.insert(key, (name, file));
+            }
         }
     }
     current.into_values().collect()
 }
 
-/// Renders the current files of a snapshot, and its last build, from which a client numbers the next.
+/// Returns the name of the stored build that a snapshot's metadata names, unless that is the newest.
+pub(super) fn outranked_build(
+    path: &FilePath,
+    release: &Release,
+    metadata: &[u8],
+) -> Option<String> {
+    let named = read(metadata, |root| {
+        Ok(["buildNumber", "timestamp"]
+            .map(|it| text_at(root, &format!("versioning/snapshot/{it}"))))
+    });
+    let [number, time] = named.ok()?;
+    let build: (u32, &str) = (number.parse().ok()?, time.as_str());
+    let older = builds_of(path, release).into_iter().rev().skip(1);
+    let (_, name) = older.flatten().find(|(_, it)| it.build == Some(build))?;
+    Some(name.version.to_owned())
+}
+
+/// Renders the current files of a snapshot, and its newest build, from which a client numbers the next.
 pub(super) fn render_snapshot(path: &FilePath, release: &Release) -> String {
-    let last = release
-        .files
-        .iter()
-        .filter_map(|file| path.split(&file.name)?.build)
-        .max();
+    let last = builds_of(path, release)
+        .pop()
+        .and_then(|files| files[0].1.build);
     let snapshot = last.map(|(number, time)| {
         lines(
             3,

@@ -1,5 +1,6 @@
 //! Maven repositories, for Maven, Gradle and other JVM build tools. A package is `group:artifact`.
 
+mod builds;
 mod inspector;
 mod instructions;
 mod layout;
@@ -14,9 +15,10 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_protocol::{
-    BuildFile, Context, DigestSet, Error, Fetch, Format, Inspector, Instruction, PackageIndex,
-    Result, Setup, Upstream,
+    Build, Context, DigestSet, Error, Fetch, Format, Inspector, Instruction, PackageIndex, Result,
+    Setup, Upstream,
 };
+use runtime::Timestamp;
 
 use self::layout::{METADATA_FILE, Resource};
 
@@ -54,6 +56,12 @@ impl Format for Maven {
         version::compare(a, b)
     }
 
+    /// The metadata's `latest` and `release`.
+    fn default_prereleases<'a>(&self, offered: &[&'a str]) -> Vec<&'a str> {
+        let release = offered.iter().rfind(|it| !version::is_snapshot(it));
+        offered.last().into_iter().chain(release).copied().collect()
+    }
+
     fn is_prerelease(&self, version: &str) -> bool {
         version::is_prerelease(version)
     }
@@ -62,15 +70,15 @@ impl Format for Maven {
         true
     }
 
-    fn build_of(&self, name: &str, version: &str, file: &str) -> Option<BuildFile> {
-        let (group, artifact) = name.split_once(':')?;
+    fn builds(&self, name: &str, version: &str, files: &[(&str, Timestamp)]) -> Vec<Build> {
+        let (group, artifact) = name.split_once(':').unwrap_or_default();
         let path = layout::FilePath {
             group: group.to_owned(),
             artifact: artifact.to_owned(),
             version: version.to_owned(),
-            file: file.to_owned(),
+            file: String::new(),
         };
-        path.build()
+        builds::list(&path, files)
     }
 
     fn version_at(&self, path: &[&str]) -> Option<(String, String)> {
@@ -88,6 +96,14 @@ impl Format for Maven {
         Some(&Self)
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &["</metadata>", "<metadata/>"]
+    }
+
+    fn is_installable(&self, files: &[&str]) -> bool {
+        files.iter().any(|it| it.ends_with(".pom"))
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         match (context.method(), layout::parse(&context.path())) {
             ("GET", Ok((Resource::File(path), checksum))) => {
@@ -103,13 +119,16 @@ impl Format for Maven {
             ("PUT", Ok((Resource::File(path), Some(checksum)))) => {
                 write::checksum(context, &path, checksum).await
             }
+            ("PUT", Ok((Resource::Snapshot(path), None))) if context.is_import() => {
+                write::served_build(context, &path).await
+            }
             ("PUT", Ok((Resource::Snapshot(path), _))) => {
                 write::metadata(context, Some(path.name()), None).await
             }
             ("PUT", Ok((Resource::Directory(directory), _))) => {
                 write::metadata(context, directory.artifact, directory.group).await
             }
-            ("DELETE", Ok((Resource::File(path), None))) if path.build().is_some() => {
+            ("DELETE", Ok((Resource::File(path), None))) if path.is_timestamped() => {
                 write::delete(context, path).await
             }
             ("PUT", Err(error)) => Err(error),

@@ -40,6 +40,7 @@ pub(super) async fn file(
         .await;
     };
     let release = release(&package, path)?;
+    context.note_use(release);
     let current = || {
         let wanted = path.split(&path.file).filter(|_| path.is_mutable())?;
         let mut files = metadata::current_files(path, release).into_iter();
@@ -130,6 +131,7 @@ pub(super) async fn snapshot(
         )
         .await;
     };
+    context.note_use(release(&package, path)?);
     let (variant, path) = (context.path().join("/"), path.clone());
     let render = move |package: &Package, _: &_| {
         Ok(document(

@@ -8,8 +8,8 @@ use registry_protocol::{
 };
 
 use super::layout::{ALGORITHMS, Algorithm, FilePath};
-use super::metadata::VersionMetadata;
-use super::{pom, read};
+use super::metadata::{VersionMetadata, outranked_build};
+use super::{builds, pom, read};
 
 /// The largest checksum file. It may also hold a file name.
 const MAX_CHECKSUM_BYTES: usize = 4096;
@@ -130,6 +130,35 @@ pub(super) async fn checksum(
         ))?
         .to_owned();
     actual.verify(&announced).map_err(Error::invalid)?;
+    Ok(StatusCode::OK.into_response())
+}
+
+/// Takes a snapshot's metadata from the source of an import, and makes the build that it names the newest.
+pub(super) async fn served_build(context: &Context, path: &FilePath) -> Result<Response> {
+    let package = context.writable_package(&path.name()).await?;
+    let bytes = context.body(MAX_MANIFEST_BYTES as usize).await?;
+    let snapshot = path.clone();
+    let find = move || {
+        let release = package
+            .as_ref()
+            .and_then(|it| it.release(&snapshot.version));
+        Ok(release.and_then(|it| outranked_build(&snapshot, it, &bytes)))
+    };
+    if let Some(build) = context.blocking(find).await? {
+        let name = format!("{}-{build}.{}", path.artifact, builds::SERVED);
+        let marker = PublishedFile {
+            replaces: true,
+            ..PublishedFile::new(name, Upload::from_bytes(build))
+        };
+        let publication = Publication {
+            name: path.name(),
+            version: path.version.clone(),
+            extends: true,
+            files: vec![marker],
+            ..Publication::default()
+        };
+        context.publish(publication).await?;
+    }
     Ok(StatusCode::OK.into_response())
 }
 

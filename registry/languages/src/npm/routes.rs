@@ -123,6 +123,7 @@ async fn single_version(context: &Context, name: &str, version_or_tag: &str) -> 
     let release = (package.release(version_or_tag)).or_else(|| package.release(tagged?));
     let release =
         release.ok_or_else(|| Error::not_found(format!("version {version_or_tag} not found")))?;
+    context.note_use(release);
     let manifest = packument::version(&package.name, release, context.site())?;
     context.respond(Document::json(&manifest)?).await
 }

@@ -418,6 +418,7 @@ async fn entry(context: &Context, keys: &str) -> Result<Response> {
             .or_invalid("the keys must be Id='…',Version='…'")
     };
     let (package, version) = (context.package(&key("Id=")?).await?, key("Version=")?);
+    context.note_use(find_release(&package, &version)?);
     let site = context.site().clone();
     let work = move || {
         let release = find_release(&package, &version)?;

@@ -64,10 +64,12 @@ pub(super) fn releases(package: &Package) -> Vec<&Release> {
         .collect()
 }
 
-/// Lists all versions. Unlisted ones are included, since a client restores only what is here.
+/// Lists the versions that can be served. Unlisted ones are included, since a client restores only what is here.
 pub(super) async fn versions(context: &Context, id: &str) -> Result<Response> {
     let render = |package: &Package, _: &Site| {
-        let versions = Vec::from_iter(releases(package).iter().map(|it| it.version.to_lowercase()));
+        let mut offered = releases(package);
+        offered.retain(|it| it.reason != registry_protocol::UNCACHED_REASON);
+        let versions = Vec::from_iter(offered.iter().map(|it| it.version.to_lowercase()));
         Document::json(&json!({"versions": versions}))
     };
     context
@@ -198,6 +200,7 @@ pub(super) async fn registration(context: &Context, id: &str, path: &[&str]) -> 
                 context.site(),
                 find_release(&package, version.trim_end_matches(".json"))?,
             );
+            context.note_use(release);
             let leaf = json!({
                 "@id": registration_url(site, &package, &release.version),
                 "listed": !release.is_yanked(),

@@ -14,8 +14,8 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_protocol::{
-    Context, DigestSet, Format, Inspector, Instruction, PackageIndex, Result, Setup, Upstream,
-    VersionState,
+    Context, DigestSet, Format, Inspector, Instruction, PackageIndex, Result, Setup, TargetOf,
+    Upstream, VersionState,
 };
 
 use names::parse_version;
@@ -49,6 +49,14 @@ impl Format for PyPi {
         (parse_version(a).ok().cmp(&parse_version(b).ok())).then_with(|| a.cmp(b))
     }
 
+    /// The tags of a wheel.
+    fn target_of(&self) -> Option<TargetOf> {
+        Some(|_, file| {
+            let tags = file.strip_suffix(".whl")?.rsplit('-');
+            Some(Vec::from_iter(tags.take(3)).join("-"))
+        })
+    }
+
     fn release_key(&self, version: &str) -> String {
         parse_version(version).map_or_else(|_| version.to_owned(), |it| names::version_key(&it))
     }
@@ -67,6 +75,20 @@ impl Format for PyPi {
 
     fn translate_path(&self, path: &[&str]) -> Option<Vec<String>> {
         routes::translate(path)
+    }
+
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[
+            r#""files""#,
+            r#""vulnerabilities""#,
+            "Links for",
+            "pypi:repository-version",
+            "#sha256=",
+            ".whl",
+            ".tar.",
+            ".zip",
+            ".egg",
+        ]
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -137,6 +137,7 @@ async fn api(context: &Context, name: &str, version: Option<&str>) -> Result<Res
     let release = release
         .ok_or_else(|| Error::not_found("the project has no versions"))?
         .clone();
+    context.note_use(&release);
     let found = Box::pin(audit::vulnerabilities(context, &package, &release)).await?;
     let variant = format!("api {wanted:?} {found:?}");
     let response = context.document(&package, &variant, move |package, site| {

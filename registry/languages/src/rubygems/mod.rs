@@ -18,7 +18,7 @@ use axum::response::Response;
 use registry_common::file_names::check_name;
 use registry_protocol::{
     Context, Fetch, Format, Inspector, Instruction, OrInvalid, PackageIndex, Result, Setup,
-    Upstream,
+    TargetOf, Upstream,
 };
 
 #[derive(Debug)]
@@ -46,6 +46,10 @@ impl Format for RubyGems {
         version::compare(a, b)
     }
 
+    fn target_of(&self) -> Option<TargetOf> {
+        Some(|stored, _| Some(version::split(stored).1.to_owned()))
+    }
+
     fn release_key(&self, version: &str) -> String {
         // The releases of an upstream's catalog are the numbers of its lines.
         match version.parse::<usize>() {
@@ -64,6 +68,15 @@ impl Format for RubyGems {
 
     fn inspector(&self) -> Option<&'static dyn Inspector> {
         Some(&Self)
+    }
+
+    fn index_marks(&self) -> &'static [&'static str] {
+        &["\n---"]
+    }
+
+    fn resolved_series(&self, _: &str) -> Option<String> {
+        // Bundler resolves the gems of all groups and platforms.
+        Some(String::new())
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -102,6 +102,9 @@ async fn specification(context: &Context, name: &str) -> Result<Response> {
             .serve_file(&package, file, Freshness::Immutable)
             .await;
     }
+    if let Some(release) = package.release(stored) {
+        context.note_use(release);
+    }
     let stored = stored.to_owned();
     context
         .document(&package, name, move |package, _| {

@@ -8,7 +8,7 @@ use frontend_core::api::json::Body;
 use frontend_core::api::paging::{PageQuery, Paging};
 use frontend_core::time::rfc3339;
 use http::StatusCode;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::{PackageRuleStatus, RulePath, Service};
 use crate::retention::{Preview, Retention};
@@ -22,9 +22,11 @@ pub(super) struct PackageRetentionRule {
     status: PackageRuleStatus,
     /// Whether a run has begun and not ended.
     running: bool,
-    /// The number of versions that the latest run removed.
+    /// The number of versions, images or builds that the latest run removed.
     removed: u64,
-    /// The sum of their sizes.
+    /// The number of tags that it removed.
+    removed_tags: u64,
+    /// The bytes that the owner's storage shrinks by once they are purged.
     removed_size: u64,
     /// The time after which it runs next, unless it is paused.
     next_run_at: Option<String>,
@@ -36,6 +38,7 @@ impl From<Rule<Retention>> for PackageRetentionRule {
             id: rule.id.0,
             running: rule.status.cursor.is_some(),
             removed: rule.status.removed,
+            removed_tags: rule.status.removed_tags,
             removed_size: rule.status.removed_bytes,
             next_run_at: (!rule.settings.paused).then(|| rfc3339(rule.due)),
             settings: rule.settings,
@@ -140,6 +143,14 @@ pub(super) async fn delete(
     Ok(StatusCode::NO_CONTENT)
 }
 
+/// The extent of a run.
+#[derive(Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct PackageRetentionRun {
+    /// The `plan` of a preview. The run removes exactly that. Without it, the run is like the daily one.
+    plan: Option<String>,
+}
+
 /// Start a retention rule now
 #[utoipa::path(
     post,
@@ -147,14 +158,19 @@ pub(super) async fn delete(
     operation_id = "runPackageRetentionRule",
     tag = "package",
     params(("owner" = String, Path, description = "The owner's account name"), RulePath),
-    responses((status = 202), (status = 409, description = "The rule is paused")),
+    request_body = PackageRetentionRun,
+    responses((status = 202), (status = 409, description = "The rule is paused or running, or has another plan")),
 )]
 pub(super) async fn run(
     Extension(service): Service,
     access: Access,
     Path(RulePath { id }): Path<RulePath>,
+    Body(options): Body<PackageRetentionRun>,
 ) -> Result<StatusCode, ApiError> {
-    service.run_rule::<Retention>(&access, id).await?;
+    match options.plan {
+        Some(plan) => service.run_plan(&access, id, &plan).await?,
+        None => service.run_rule::<Retention>(&access, id).await?,
+    }
     Ok(StatusCode::ACCEPTED)
 }
 

@@ -105,7 +105,7 @@ async fn rules<S: RulePage>(
                             a.name.wrap href={ (path) "/" (rule.id.0) } { (rule.settings.subject()) }
                             (state_badge(rule))
                         }
-                        (S::summary(visitor, rule))
+                        (S::summary(visitor, access, rule))
                         (last_error(visitor, rule))
                     }
                 } }

@@ -6,10 +6,13 @@ use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
 
 use super::describe_selection;
-use super::rule::{Context, RulePage, Values};
+use super::rule::{Context, Results, RulePage, Values};
 use crate::error::Result;
 use crate::replication::Replication;
-use crate::rules::Rule;
+use crate::rules::{Access, Rule, RuleId};
+
+const RUN_WARNING: &str =
+    "Every version is compared with the target again, and what it lacks is sent.";
 
 impl RulePage for Replication {
     const TITLE: &'static str = "Replication";
@@ -17,14 +20,12 @@ impl RulePage for Replication {
         "Copies packages to another DevFlow Code instance and keeps them up to date.";
     const FIRST_STEP: &'static str =
         "Create an access token on the other instance, then add a rule here.";
-    const RUN_WARNING: &'static str =
-        "Every version is compared with the target again, and what it lacks is sent.";
 
     fn subject(&self) -> String {
         describe_selection(&self.package_type, &self.name)
     }
 
-    fn summary(visitor: &Visitor, rule: &Rule<Self>) -> Markup {
+    fn summary(visitor: &Visitor, _: &Access, rule: &Rule<Self>) -> Markup {
         let settings = &rule.settings;
         html! {
             div.wrap {
@@ -69,15 +70,20 @@ impl RulePage for Replication {
             ))
     }
 
-    async fn results(&self, page: &Context<'_>) -> Result<Markup> {
+    async fn results(&self, page: &Context<'_>) -> Result<Results> {
+        let results = |list| Results {
+            list,
+            warning: RUN_WARNING.to_owned(),
+            plan: String::new(),
+        };
         let (Some(id), pager) = (page.id, Pager::new(page.visitor)) else {
-            return Ok(html! {});
+            return Ok(results(html! {}));
         };
         let rejected = page
             .service
             .rejected(&page.access, id, pager.slice())
             .await?;
-        Ok(html! {
+        Ok(results(html! {
             @if rejected.total > 0 {
                 (Heading::section("Not copied").description("Remove the cause at the target, then choose “Run now”."))
                 div.card { ul.list { @for item in &rejected.items {
@@ -88,6 +94,10 @@ impl RulePage for Replication {
                 } } }
                 (pager.links(rejected.total))
             }
-        })
+        }))
+    }
+
+    async fn run(page: &Context<'_>, id: RuleId, _: &str) -> Result<()> {
+        page.service.run_rule::<Self>(&page.access, id).await
     }
 }

@@ -1,25 +1,45 @@
 //! The form and the preview of a retention rule.
 
+use frontend_core::time::rfc3339;
 use frontend_ui::components::{Alert, Button, EmptyState, Heading, Pager, date, relative_time};
 use frontend_ui::form::{Field, Form};
-use frontend_ui::format::{byte_size, plural};
+use frontend_ui::format::{byte_size, encode_query, plural};
 use frontend_ui::icons;
 use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
 
 use super::describe_selection;
-use super::rule::{Context, RulePage, Values};
+use super::rule::{Context, Results, RulePage, Values};
 use crate::error::Result;
 use crate::limits::MAX_PREVIEW_PACKAGES;
 use crate::retention::Retention;
-use crate::rules::Rule;
+use crate::rules::{Access, Rule, RuleId};
 
 /// Counts what a rule removes.
-fn count_removed(rule: &Retention, count: u64) -> String {
-    match rule.keep_builds {
+fn count_removed(rule: &Retention, count: u64, tags: u64) -> String {
+    let versions = match rule.keep_builds {
         Some(_) => plural(count, "build", "builds"),
         None => plural(count, "version", "versions"),
+    };
+    match tags {
+        0 => versions,
+        tags => format!("{versions} and {}", plural(tags, "tag", "tags")),
     }
+}
+
+fn is_site_administrator(visitor: &Visitor) -> bool {
+    visitor.user().is_some_and(|user| user.is_admin)
+}
+
+/// Returns the page on which a site administrator purges what a rule's last run has deleted.
+fn purge_path(access: &Access, rule: &Rule<Retention>) -> Option<String> {
+    let status = &rule.status;
+    let (start, end) = status.started.zip(status.last_success)?;
+    let [since, until] = [start, end].map(|time| encode_query(&rfc3339(time)));
+    let (owner, package_type) = (&access.owner().name, &rule.settings.package_type);
+    (status.cursor.is_none() && start <= end && status.removed_bytes > 0).then(|| {
+        format!("/{owner}/-/package-storage/purge?type={package_type}&since={since}&until={until}")
+    })
 }
 
 /// Describes a rule's conditions in one or two sentences.
@@ -33,7 +53,7 @@ fn describe(rule: &Retention) -> String {
         rule.older_than_days
             .map(|it| format!("older than {}", days(it))),
         rule.not_downloaded_days
-            .map(|it| format!("not downloaded for {}", days(it))),
+            .map(|it| format!("not used for {}", days(it))),
     ]);
     let keeps = join(&[
         rule.keep_last
@@ -61,14 +81,12 @@ impl RulePage for Retention {
         "Removes old versions once a day. A version can be restored; a snapshot build cannot.";
     const FIRST_STEP: &'static str =
         "Add a rule and preview what it would remove before you save it.";
-    const RUN_WARNING: &'static str =
-        "The versions or builds that the saved rule selects are deleted now.";
 
     fn subject(&self) -> String {
         describe_selection(&self.package_type, &self.name)
     }
 
-    fn summary(visitor: &Visitor, rule: &Rule<Self>) -> Markup {
+    fn summary(visitor: &Visitor, access: &Access, rule: &Rule<Self>) -> Markup {
         let status = &rule.status;
         html! {
             div.wrap { (describe(&rule.settings)) }
@@ -77,8 +95,11 @@ impl RulePage for Retention {
                     Some(time) => { "Last run " (relative_time(visitor, time)) }
                     None => "Not run yet",
                 } }
-                @if status.removed > 0 {
-                    span { "Removed " (count_removed(&rule.settings, status.removed)) ", " (byte_size(status.removed_bytes)) }
+                @if status.removed + status.removed_tags > 0 {
+                    span { "Removed " (count_removed(&rule.settings, status.removed, status.removed_tags)) ", " (byte_size(status.removed_bytes)) }
+                }
+                @if let Some(path) = purge_path(access, rule).filter(|_| is_site_administrator(visitor)) {
+                    a href=(path) { "Free this space now" }
                 }
                 @if !rule.settings.paused { span { "Next run " (relative_time(visitor, rule.due)) } }
             }
@@ -89,17 +110,19 @@ impl RulePage for Retention {
         let number =
             |name: &str, label: &str| Field::input("number", name, label).value(values.get(name));
         let note = "A version is removed if it meets every condition that is filled in. Immutable versions, \
-             versions with a dist-tag and the image tag latest always stay.";
+             versions with a dist-tag, and those that clients get by default, such as latest, always stay.";
         form.markup(html! { p { (note) } })
             .field(
                 number("keep_last", "Keep the last")
-                    .hint("The number of recently published versions to keep in each package."),
+                    .hint("The number of recently published versions to keep in each package. The tags of one image count once."),
             )
             .field(number("keep_builds", "Keep the last snapshot builds").hint(
                 "For Maven. The rule then removes the older builds of each snapshot, for good, and no version.",
             ))
             .field(number("older_than_days", "Older than (days)"))
-            .field(number("not_downloaded_days", "Not downloaded for (days)"))
+            .field(number("not_downloaded_days", "Not used for (days)").hint(
+                "A download is a use, and so is a check of a version or tag by a client that already has it.",
+            ))
             .field(
                 values
                     .text("remove_pattern", "Remove only versions matching")
@@ -114,39 +137,61 @@ impl RulePage for Retention {
             .button(Button::submit("Preview").value("action", "preview"))
     }
 
-    async fn results(&self, page: &Context<'_>) -> Result<Markup> {
+    async fn results(&self, page: &Context<'_>) -> Result<Results> {
         let pager = Pager::new(page.visitor);
         let preview = page
             .service
             .preview(&page.access, self, pager.slice())
             .await?;
-        let size = byte_size(preview.total_size);
         let total = format!(
-            "A run now would remove {}, {size}.",
-            count_removed(self, preview.total)
+            "A run now would remove {}, and free {}.",
+            count_removed(self, preview.total_versions, preview.total_tags),
+            byte_size(preview.total_size),
         );
-        Ok(html! {
-            (Heading::section("Preview").description(total))
+        let note = match self.keep_builds {
+            Some(_) => "Builds cannot be restored.",
+            None => "Versions can be restored, and keep their space, until they are purged.",
+        };
+        let warning = format!("{total} {note}");
+        let list = html! {
+            (Heading::section("Preview").description(warning.clone()))
             @if !preview.complete {
-                (Alert::warning(format!("Only {MAX_PREVIEW_PACKAGES} of the packages were examined. A run covers all.")))
+                (Alert::warning(format!("Only {MAX_PREVIEW_PACKAGES} of the packages were examined. Running the rule from here covers these, and the daily run covers all.")))
+            }
+            @if preview.recently_used > 0 && self.not_downloaded_days.is_none() {
+                (Alert::warning(format!("Used in the last seven days: {}. To keep what is in use, fill in “Not used for”.", plural(preview.recently_used, "version", "versions"))))
+            }
+            @if preview.held_elsewhere > 0 && is_site_administrator(page.visitor) {
+                p.small { "Of that space, " (byte_size(preview.held_elsewhere)) " stay on disk, because others store the same files." }
             }
             div.card.scroll {
                 @if preview.versions.is_empty() {
                     (EmptyState::new(icons::LuPackage, "Nothing to remove", "Change the conditions and preview again."))
                 } @else {
                     table.data {
-                        thead { tr { th { "Package" } th.optional { "Type" } th { "Version" } th.optional { "Published" } th.number { "Size" } } }
+                        thead { tr { th { "Package" } th.optional { "Type" } th { "Version" } th.optional { "Published" } th.optional { "Last used" } th.number { "Size" } } }
                         tbody { @for item in &preview.versions { tr {
                             td.wrap { (item.name) }
                             td.optional { (item.package_type) }
                             td.wrap.mono { (item.build.as_ref().unwrap_or(&item.version)) }
                             td.optional.nowrap { (date(item.published_at)) }
+                            td.optional.nowrap { @if let Some(time) = item.last_used_at { (date(time)) } }
                             td.number { (byte_size(item.size)) }
                         } } }
                     }
                 }
             }
             (pager.links(preview.total))
+        };
+        let plan = preview.plan;
+        Ok(Results {
+            list,
+            warning,
+            plan,
         })
+    }
+
+    async fn run(page: &Context<'_>, id: RuleId, plan: &str) -> Result<()> {
+        page.service.run_plan(&page.access, id, plan).await
     }
 }

@@ -29,20 +29,30 @@ pub(super) trait RulePage: Settings {
     const PURPOSE: &'static str;
     /// The text of an empty list.
     const FIRST_STEP: &'static str;
-    /// The question before "Run now".
-    const RUN_WARNING: &'static str;
 
     /// Describes the rule's packages.
     fn subject(&self) -> String;
 
     /// Describes what a rule does and has done.
-    fn summary(visitor: &Visitor, rule: &Rule<Self>) -> Markup;
+    fn summary(visitor: &Visitor, access: &Access, rule: &Rule<Self>) -> Markup;
 
     /// Adds the fields and buttons that follow the choice of packages.
     fn fields(form: Form, values: &Values, is_new: bool) -> Form;
 
     /// Renders the list below the form, for the settings that it shows.
-    fn results(&self, page: &Context<'_>) -> impl Future<Output = Result<Markup>> + Send;
+    fn results(&self, page: &Context<'_>) -> impl Future<Output = Result<Results>> + Send;
+
+    /// Starts a rule with the [`Results::plan`] that its page had.
+    fn run(page: &Context<'_>, id: RuleId, plan: &str) -> impl Future<Output = Result<()>> + Send;
+}
+
+/// The effect of the settings that a page shows.
+pub(super) struct Results {
+    pub(super) list: Markup,
+    /// The text of the dialog of "Run now".
+    pub(super) warning: String,
+    /// The name of what a run would do, which that dialog sends.
+    pub(super) plan: String,
 }
 
 /// The fields of a form. They have the names of the settings in JSON.
@@ -128,7 +138,13 @@ pub(super) async fn submit<S: RulePage>(
             "The rule was deleted."
         }
         ("run", Some(id)) => {
-            service.run_rule::<S>(access, id).await?;
+            match Box::pin(S::run(&page, id, values.get("plan"))).await {
+                Err(error @ (Error::PlanChanged | Error::Running)) => {
+                    let message = format!("Nothing was started: {error}.");
+                    return Ok(redirect(page.path::<S>()).error(message).into_response());
+                }
+                started => started?,
+            }
             "The rule was started."
         }
         ("preview", _) if !S::STARTS_AT_ONCE => {
@@ -194,11 +210,17 @@ impl<'a> Context<'a> {
             Some(id) => Some(self.service.rule::<S>(&self.access, id).await?),
             None => None,
         };
+        let is_saved = entered.as_ref().is_none_or(|entered| {
+            let saved = rule.as_ref().map(|it| Values::of(&it.settings));
+            entered
+                .parse::<S>()
+                .is_ok_and(|it| saved.is_some_and(|saved| Values::of(&it).0 == saved.0))
+        });
         let values = entered.or_else(|| Some(Values::of(&rule.as_ref()?.settings)));
-        let mut results = html! {};
+        let mut results = None;
         if let (Some(values), None) = (&values, &error) {
             match async { values.parse::<S>()?.results(self).await }.await {
-                Ok(markup) => results = markup,
+                Ok(found) => results = Some(found),
                 Err(refusal) => error = Some(refusal),
             }
         }
@@ -207,7 +229,12 @@ impl<'a> Context<'a> {
             Some(Error::Invalid {
                 field: "form",
                 rule,
-            }) => Errors::of("", rule),
+            }) => {
+                let named =
+                    (rule.strip_prefix("invalid field `")).and_then(|it| it.split_once("`: "));
+                let (field, message) = named.unwrap_or(("", rule.as_str()));
+                Errors::of(field, message)
+            }
             Some(error @ Error::Invalid { field: "rule", .. }) => Errors::from_failure("", error),
             Some(Error::Invalid { field, rule }) => Errors::of(field, rule),
             Some(error) => Errors::from_failure("", error),
@@ -227,31 +254,39 @@ impl<'a> Context<'a> {
         let title = &format!("{} rule", S::TITLE);
         let content = html! {
             (Heading::section(title).description(S::PURPOSE))
-            @if let Some(rule) = &rule { (self.status(rule)) }
+            @if let Some(rule) = &rule { (self.status(rule, results.as_ref().filter(|_| is_saved))) }
             (form)
             div id="results" {}
-            (results)
+            @if let Some(results) = &results { (results.list) }
         };
         let page = frame(Page { title, content }, self.visitor, self.access.owner());
         Ok((errors.status(), page.await?).into_response())
     }
 
-    fn status<S: RulePage>(&self, rule: &Rule<S>) -> Markup {
+    /// Renders the saved rule. It can be run only from a page that shows its own results.
+    fn status<S: RulePage>(&self, rule: &Rule<S>, results: Option<&Results>) -> Markup {
         let confirm = |label: &str, action: &str| {
             Confirm::new(self.visitor, self.path::<S>(), label).hidden("action", action)
         };
-        let run = confirm("Run now", "run")
-            .message(S::RUN_WARNING)
-            .trigger(Button::plain("Run now"));
+        let run = results.map(|results| {
+            confirm("Run now", "run")
+                .hidden("plan", &results.plan)
+                .message(results.warning.as_str())
+                .trigger(Button::plain("Run now"))
+        });
         let delete = confirm("Delete rule", "delete").message("No package is changed.");
         html! {
             div.card {
                 div.inside {
                     div.row { strong.wrap { (rule.settings.subject()) } (state_badge(rule)) }
-                    (S::summary(self.visitor, rule))
+                    (S::summary(self.visitor, &self.access, rule))
                     (last_error(self.visitor, rule))
                 }
-                footer { div.row { @if !rule.settings.is_paused() { (run) } (delete) } }
+                footer { div.row {
+                    @if let Some(run) = run.filter(|_| !rule.settings.is_paused()) { (run) }
+                    (delete)
+                    @if results.is_none() { span.small { "Save the changes below before you run the rule." } }
+                } }
             }
         }
     }

@@ -93,3 +93,26 @@ async fn deleting_the_last_build_makes_the_one_before_it_current() {
     .await;
     call(&site.forge, "alice", &delete(1), 409).await;
 }
+
+#[tokio::test]
+async fn the_last_deployment_is_the_newest_build_unless_it_is_a_late_copy() {
+    let site = Site::start().await;
+    for (build, newest) in [
+        ("20240601.120000-1", "20240601.120000-1"),
+        // A copy from before the numbers started again.
+        ("20240101.120000-7", "20240601.120000-1"),
+        ("20250101.010000-2", "20250101.010000-2"),
+        // This client's clock is behind.
+        ("20241231.230000-3", "20241231.230000-3"),
+    ] {
+        site.pass(DAY / 1000).await;
+        let request = Request::new("PUT", &format!("{SNAPSHOT}/lib-1.0-{build}.zip"));
+        let request = request.by("alice").body("text/plain", build);
+        assert_eq!(site.forge.send(request).await.status, 201);
+        let current = site.get(&format!("{SNAPSHOT}/lib-1.0-SNAPSHOT.zip")).await;
+        assert_eq!(current.text(), newest);
+        let rule = json!({"type": "maven", "keep_builds": 1});
+        let preview = site.api("POST /retention/alice/preview", rule, 200).await;
+        assert!(!preview["versions"].to_string().contains(newest));
+    }
+}

@@ -1,6 +1,6 @@
 //! A forge with the users alice and bob, on a clock that the test moves.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -18,7 +18,7 @@ use registry_core::{
 };
 use registry_lifecycle::LifecycleModule;
 use registry_oci::OciModule;
-use registry_protocol::{PackageServer, ProtocolModule};
+use registry_protocol::{Format, PackageServer, ProtocolModule};
 use registry_upstream::{UpstreamModule, Upstreams};
 use runtime::ManualClock;
 use serde_json::{Value, json};
@@ -27,6 +27,17 @@ pub(crate) const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
 const INDEX: &str = "application/vnd.oci.image.index.v1+json";
+
+pub(crate) static ALL_FORMATS: LazyLock<Vec<&'static dyn Format>> = LazyLock::new(|| {
+    [
+        registry_languages::ALL,
+        registry_systems::ALL,
+        registry_infrastructure::ALL,
+        registry_models::ALL,
+        registry_huggingface::ALL,
+    ]
+    .concat()
+});
 
 pub(crate) struct Site {
     pub(crate) forge: TestForge,
@@ -46,6 +57,14 @@ impl Site {
 
     /// Starts a forge that may or may not call the other servers of its test.
     pub(crate) async fn start_with(allows_loopback: bool, config: Config) -> Self {
+        Self::start_serving(registry_languages::ALL, allows_loopback, config).await
+    }
+
+    pub(crate) async fn start_serving(
+        formats: &'static [&'static dyn Format],
+        allows_loopback: bool,
+        config: Config,
+    ) -> Self {
         let ((runtime, clock), first) = (manual_clock(), Arc::new(OnceLock::new()));
         let slot = Arc::clone(&first);
         let builder = TestForge::builder().runtime(runtime).modules(move |state| {
@@ -56,7 +75,7 @@ impl Site {
             let http = HttpClient::new(&outbound).unwrap();
             let registry = Registry::new(state, config.clone());
             let upstreams = Upstreams::new(&registry, http.clone());
-            let server = PackageServer::new(&upstreams, registry_languages::ALL);
+            let server = PackageServer::new(&upstreams, formats);
             slot.get_or_init(|| Arc::clone(&registry));
             vec![
                 Box::new(RegistryModule::new(&registry)),

@@ -3,6 +3,7 @@
 mod builds;
 mod bundles;
 mod harness;
+mod in_use;
 mod keys;
 mod pages;
 mod promotion;

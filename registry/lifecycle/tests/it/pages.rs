@@ -40,6 +40,10 @@ async fn a_retention_rule_is_previewed_saved_run_and_deleted() {
     assert_refused(&refused, &["no condition", "value=\"&lt;ui&gt;\""]);
     let refused = alice.submit(&new, &new, &[("keep_last", "few")]).await;
     assert_refused(&refused, &["whole number", "value=\"few\""]);
+    let refused = alice
+        .submit(&new, &new, &[("keep_last", "99999999999")])
+        .await;
+    assert_refused(&refused, &["the limit is 4294967295"]);
     let previewed = alice
         .submit(&new, &new, &[("keep_last", "2"), ("action", "preview")])
         .await;
@@ -69,6 +73,17 @@ async fn a_retention_rule_is_previewed_saved_run_and_deleted() {
     let bob = Browser::sign_in(&site.forge, "bob").await;
     assert_eq!(bob.get(RULES).await.status, 404);
     assert_eq!(bob.post(&path, &[("action", "delete")]).await.status, 404);
+    let unsaved = alice
+        .page(&format!("{path}?action=preview&keep_last=1"))
+        .await;
+    assert!(unsaved.contains("Save the changes") && !unsaved.contains("Run now"));
+    let stale = alice
+        .post(&path, &[("action", "run"), ("plan", "earlier")])
+        .await;
+    assert_has(
+        &alice.follow(&stale).await,
+        &["Nothing was started", "Not run yet"],
+    );
     alice.submit(&path, &path, &[("action", "run")]).await;
     site.forge.run_jobs().await;
     assert_has(

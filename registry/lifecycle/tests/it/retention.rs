@@ -18,12 +18,12 @@ fn listed(preview: &Value) -> String {
     Vec::from_iter(versions.map(|item| item["version"].as_str().unwrap())).join(" ")
 }
 
-async fn preview(site: &Site, rule: Value) -> String {
+pub(super) async fn preview(site: &Site, rule: Value) -> String {
     listed(&site.api("POST /retention/alice/preview", rule, 200).await)
 }
 
 /// Saves a rule and returns its path.
-async fn save(site: &Site, rule: Value) -> String {
+pub(super) async fn save(site: &Site, rule: Value) -> String {
     format!(
         "{RULES}/{}",
         site.api(&format!("POST {RULES}"), rule, 201).await["id"]
@@ -41,10 +41,10 @@ async fn run(site: &Site, path: &str) -> Value {
 async fn a_version_is_removed_if_it_meets_all_conditions() {
     let site = Site::start().await;
     site.publish("npm/web_ui", "1.0.0 1.1.0-rc.1 1.1.0").await;
-    site.publish("pypi/web-api", "0.1 0.2").await;
+    site.publish("pypi/web-api", "0.3 0.2").await;
     site.pass(30 * DAY).await;
     site.publish("npm/web_ui", "2.0.0-rc.1 2.0.0").await;
-    site.publish_files("pypi/web-api", "0.1", &[("late", b"late")])
+    site.publish_files("pypi/web-api", "0.3", &[("late", b"late")])
         .await;
     let access = site.open::<Read>("npm/web_ui").await;
     let used = site.registry.version(&access, "1.0.0").await.unwrap();
@@ -62,7 +62,7 @@ async fn a_version_is_removed_if_it_meets_all_conditions() {
         (json!({"older_than_days": 31}), ""),
         (json!({"not_downloaded_days": 7}), "0.2 1.1.0-rc.1 1.1.0"),
         (json!({"remove_pattern": "*-RC.*"}), "1.1.0-rc.1 2.0.0-rc.1"),
-        (json!({"keep_pattern": "0.* 1.*"}), "2.0.0-rc.1 2.0.0"),
+        (json!({"keep_pattern": "0.* 1.*"}), "2.0.0-rc.1"),
         (
             json!({"keep_last": 1, "prereleases_only": true}),
             "1.1.0-rc.1",
@@ -77,7 +77,7 @@ async fn a_version_is_removed_if_it_meets_all_conditions() {
     site.set_state("npm/web_ui", "2.0.0", VersionState::Yanked)
         .await;
     let rule = json!({"keep_last": 1, "type": "npm"});
-    assert_eq!(preview(&site, rule).await, "1.0.0 1.1.0-rc.1 1.1.0");
+    assert_eq!(preview(&site, rule).await, "1.0.0 1.1.0-rc.1");
 }
 
 #[tokio::test]
@@ -90,6 +90,10 @@ async fn an_unsafe_or_malformed_rule_is_refused() {
             "no condition",
         ),
         (json!({"keep_last": 0}), "keep_last"),
+        (
+            json!({"keep_last": 99_999_999_999_u64}),
+            "the limit is 4294967295",
+        ),
         (json!({"older_than_days": -1}), "older_than_days"),
         (json!({"older_than_days": 1, "keep_lst": 5}), "keep_lst"),
         (json!({"keep_pattern": "^v.*$"}), "only wildcard"),
@@ -185,7 +189,7 @@ async fn images_go_with_their_parts_and_signatures() {
         .await;
     assert_eq!(
         preview(&site, json!({"keep_last": 1, "keep_pattern": "sha256:*"})).await,
-        "1 2"
+        "1"
     );
     let untagged = preview(&site, json!({"remove_pattern": "sha256:*"})).await;
     assert!(
@@ -193,7 +197,7 @@ async fn images_go_with_their_parts_and_signatures() {
         "{untagged}"
     );
     run(&site, &save(&site, json!({"keep_last": 1})).await).await;
-    assert_eq!(site.versions("app").await, "3 latest");
+    assert_eq!(site.versions("app").await, "2 3 latest");
     // The index of 3 with two images and a signature, the image of latest, and the unfinished push.
     assert_eq!(
         site.count("registry_versions WHERE deletion IS NULL AND id = target_id")
@@ -336,7 +340,7 @@ async fn a_kept_digest_outlives_its_tag() {
 #[tokio::test]
 async fn the_version_of_a_rollout_is_kept() {
     let site = Site::start().await;
-    site.publish("npm/ui", "1.0.0 2.0.0 3.0.0").await;
+    site.publish("npm/ui", "1.0.0 2.0.0 3.0.0 4.0.0").await;
     site.set_alias("npm/ui", "latest", Some("1.0.0")).await;
     let (registry, target) = (&site.registry, site.open("npm/ui").await);
     let rollouts = [Rollout {

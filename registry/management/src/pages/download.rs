@@ -80,6 +80,7 @@ pub(super) async fn download(
         .blobs
         .serve(&blob, &parts.method, &parts.headers)
         .await?;
+    packages.registry().note_file_use(&download);
     if parts.method == Method::GET && response.status() == StatusCode::OK {
         packages.registry().count_download(&download);
     }

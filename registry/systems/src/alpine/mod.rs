@@ -10,10 +10,10 @@ use std::cmp::Ordering;
 
 use async_trait::async_trait;
 use axum::response::Response;
-use registry_common::distro::{is_word, placed};
+use registry_common::distro::{is_word, placed, placed_target};
 use registry_protocol::{
     Context, Error, Format, Instruction, PackageIndex, Result, RsaPublicKeys, Setup,
-    SystemInspector, Upstream,
+    SystemInspector, TargetOf, Upstream,
 };
 
 /// The architecture of a package that every architecture lists.
@@ -60,6 +60,14 @@ impl Format for Alpine {
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {
         version::compare(a, b).then_with(|| a.cmp(b))
+    }
+
+    fn default_prereleases<'a>(&self, offered: &[&'a str]) -> Vec<&'a str> {
+        Vec::from_iter(offered.last().copied())
+    }
+
+    fn target_of(&self) -> Option<TargetOf> {
+        Some(|_, file| placed_target(file, |it| it.strip_suffix(".apk")?.rsplit('.').next()))
     }
 
     fn is_prerelease(&self, version: &str) -> bool {

@@ -11,9 +11,9 @@ use std::cmp::Ordering;
 
 use async_trait::async_trait;
 use axum::response::Response;
-use registry_common::distro::placed;
+use registry_common::distro::{placed, placed_target};
 use registry_protocol::{
-    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, TargetOf, Upstream,
 };
 
 #[derive(Debug)]
@@ -45,9 +45,17 @@ impl Format for Arch {
         names::compare(a, b).then_with(|| a.cmp(b))
     }
 
+    fn target_of(&self) -> Option<TargetOf> {
+        Some(|_, file| placed_target(file, |it| Some(names::FileName::parse(it)?.architecture)))
+    }
+
     fn version_at(&self, path: &[&str]) -> Option<(String, String)> {
         let file = names::FileName::parse(path.last()?.trim_end_matches(".sig"))?;
         Some((file.name.to_owned(), file.version.to_owned()))
+    }
+
+    fn index_marks(&self) -> &'static [&'static str] {
+        &["-----BEGIN"]
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

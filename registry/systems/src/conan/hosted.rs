@@ -74,6 +74,25 @@ pub(super) fn revisions(package: &PackageIndex, reference: &Reference<'_>) -> Ve
     found
 }
 
+/// Records the use of the recipe revision that a request names, or else of the latest one.
+pub(super) fn note_use(
+    context: &Context,
+    package: &PackageIndex,
+    reference: &Reference<'_>,
+    path: &[&str],
+) {
+    let revision = match (reference.binary, path) {
+        (Some((recipe, _)), _) => Some(recipe.to_owned()),
+        (None, ["revisions", revision, ..]) => Some((*revision).to_owned()),
+        (None, _) => (revisions(package, reference).into_iter())
+            .find(|it| !it.is_withdrawn)
+            .map(|it| it.id),
+    };
+    if let Some(release) = revision.and_then(|it| package.release(&reference.stored_version(&it))) {
+        context.note_use(release);
+    }
+}
+
 /// The files of a revision by the names that the client uses.
 pub(super) type Files<'a> = BTreeMap<&'a str, &'a ReleaseFile>;
 

@@ -18,7 +18,8 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_protocol::{
-    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, Upstream, VersionState,
+    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, TargetOf, Upstream,
+    VersionState,
 };
 
 #[derive(Debug)]
@@ -47,6 +48,13 @@ impl Format for Conan {
         version::compare(self.release_of(a), self.release_of(b))
     }
 
+    /// Clients get only revisions that are complete and have not been replaced.
+    fn target_of(&self) -> Option<TargetOf> {
+        Some(|version, file| {
+            (file == reference::MANIFEST && !version.contains('~')).then(String::new)
+        })
+    }
+
     fn is_prerelease(&self, version: &str) -> bool {
         version::is_prerelease(self.release_of(version))
     }
@@ -61,6 +69,10 @@ impl Format for Conan {
 
     fn is_open(&self, path: &[&str]) -> bool {
         matches!(path, ["v1" | "v2", "ping"])
+    }
+
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[r#""results""#, r#""revisions""#, r#""files""#]
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -95,6 +95,7 @@ async fn read(context: &Context, reference: &Reference<'_>, path: &[&str]) -> Re
         reference,
         proxied,
     };
+    hosted::note_use(context, package, reference, path);
     let is_recipe = reference.binary.is_none();
     let value = match path {
         ["latest"] => describe(&reader.revisions(false).await?[0]),

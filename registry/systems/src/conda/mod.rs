@@ -13,7 +13,7 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_protocol::{
-    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, TargetOf, Upstream,
 };
 
 #[derive(Debug)]
@@ -42,12 +42,24 @@ impl Format for Conda {
         version::compare(a, b)
     }
 
+    fn default_prereleases<'a>(&self, offered: &[&'a str]) -> Vec<&'a str> {
+        Vec::from_iter(offered.last().copied())
+    }
+
+    fn target_of(&self) -> Option<TargetOf> {
+        Some(|_, file| Some(file.split_once('/')?.0.to_owned()))
+    }
+
     fn is_prerelease(&self, version: &str) -> bool {
         version::is_prerelease(version)
     }
 
     fn has_large_catalogs(&self) -> bool {
         true
+    }
+
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[r#""packages"#, r#""repodata_version""#, r#""notices""#]
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -11,9 +11,10 @@ use std::cmp::Ordering;
 
 use async_trait::async_trait;
 use axum::response::Response;
-use registry_common::distro::placed;
+use registry_common::distro::{placed, placed_target};
 use registry_protocol::{
-    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, SystemInspector, Upstream,
+    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, SystemInspector,
+    TargetOf, Upstream,
 };
 
 #[derive(Debug)]
@@ -45,6 +46,14 @@ impl Format for Debian {
         names::compare(a, b).then_with(|| a.cmp(b))
     }
 
+    fn default_prereleases<'a>(&self, offered: &[&'a str]) -> Vec<&'a str> {
+        Vec::from_iter(offered.last().copied())
+    }
+
+    fn target_of(&self) -> Option<TargetOf> {
+        Some(|_, file| placed_target(file, names::architecture_of))
+    }
+
     fn is_prerelease(&self, version: &str) -> bool {
         // In the revision, a tilde marks a backport.
         (version.rsplit_once('-').map_or(version, |it| it.0)).contains('~')
@@ -69,6 +78,10 @@ impl Format for Debian {
             read: package::identify,
             listed: package::identify_listed,
         })
+    }
+
+    fn index_marks(&self) -> &'static [&'static str] {
+        &["-----BEGIN", "\nSHA256:", "\nSHA512:", "\nMD5Sum:"]
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -14,9 +14,10 @@ use std::cmp::Ordering;
 
 use async_trait::async_trait;
 use axum::response::Response;
-use registry_common::distro::placed;
+use registry_common::distro::{placed, placed_target};
 use registry_protocol::{
-    Context, Format, Instruction, PackageIndex, Release, Result, Setup, SystemInspector, Upstream,
+    Context, Format, Instruction, PackageIndex, Release, Result, Setup, SystemInspector, TargetOf,
+    Upstream,
 };
 
 #[derive(Debug)]
@@ -44,6 +45,14 @@ impl Format for Rpm {
         names::compare(a, b).then_with(|| a.cmp(b))
     }
 
+    fn default_prereleases<'a>(&self, offered: &[&'a str]) -> Vec<&'a str> {
+        Vec::from_iter(offered.last().copied())
+    }
+
+    fn target_of(&self) -> Option<TargetOf> {
+        Some(|_, file| placed_target(file, names::architecture_of))
+    }
+
     fn is_prerelease(&self, version: &str) -> bool {
         names::Evr::parse(version).version.contains('~')
     }
@@ -66,6 +75,10 @@ impl Format for Rpm {
             read: package::identify,
             listed: package::identify_listed,
         })
+    }
+
+    fn index_marks(&self) -> &'static [&'static str] {
+        &["</repomd>", "-----BEGIN"]
     }
 
     async fn handle(&self, context: &Context) -> Result<Response> {

@@ -137,6 +137,9 @@ async fn manifests(context: &Context, id: &str) -> Result<Response> {
         });
         let mut versions = Vec::new();
         for release in releases {
+            if wanted.is_some() {
+                context.note_use(release);
+            }
             versions.push(entry(context, &package, release).await?);
         }
         if !versions.is_empty() {

@@ -4,6 +4,12 @@ use super::Break;
 
 pub(super) const BREAKS: &[Break] = &[
     Break {
+        effect: "the retention rules of these owners keep each package's default version, and count an image once",
+        step: "preview the rules, and lower `keep_last` where it allowed for several tags of each image",
+        query: "SELECT u.name AS name FROM registry_rules r JOIN users u ON u.id = r.owner_id \
+             WHERE r.kind = 'retention'",
+    },
+    Break {
         effect: "the upgrade removes the pattern * from `merge` of these Maven registries",
         step: "list in `merge` the public artifacts whose versions come from several sources",
         query: "SELECT u.name || '/' || g.name AS name FROM registry_registries g \

@@ -147,6 +147,41 @@ async fn nexus_formats_are_copied_without_their_indexes() {
     );
 }
 
+#[tokio::test]
+async fn a_snapshot_resolves_to_the_build_that_its_source_served() {
+    let (world, server) = (World::start().await, Server::start().await);
+    let metadata = "<metadata><versioning><snapshot><timestamp>20191201.100000</timestamp>\
+         <buildNumber>1</buildNumber></snapshot></versioning></metadata>";
+    // Build 2 is later by its number and its time, but its deployment did not finish.
+    let files = vec![
+        (
+            "maven2/org/lib/2-SNAPSHOT/maven-metadata.xml",
+            metadata.into(),
+        ),
+        (
+            "maven2/org/lib/2-SNAPSHOT/lib-2-20191201.100000-1.zip",
+            b"served".to_vec(),
+        ),
+        (
+            "maven2/org/lib/2-SNAPSHOT/lib-2-20191224.100000-2.zip",
+            b"unfinished".to_vec(),
+        ),
+    ];
+    server.nexus(&files, &[]);
+    let report = world
+        .import_registry(&request(&server, "nexus", "/nexus"))
+        .await;
+    assert_eq!(world.items(&report, "left_out", "/name /reason").await, "");
+    let expected = [
+        (
+            "maven/org/lib/2-SNAPSHOT/maven-metadata.xml",
+            "<buildNumber>1<",
+        ),
+        ("maven/org/lib/2-SNAPSHOT/lib-2-SNAPSHOT.zip", "served"),
+    ];
+    assert_served(&world, &expected).await;
+}
+
 fn artifactory_files() -> Files {
     vec![
         ("gradle/org/acme/lib/1.0/lib-1.0.jar", samples::jar()),

@@ -51,6 +51,7 @@ fn render_versions(package: &Package, _: &Site) -> Result<Document> {
 }
 
 async fn archives(context: &Context, package: &Package, release: &Release) -> Result<Value> {
+    context.note_use(release);
     let sums = match context.upstream_version(package, &release.version) {
         Some(upstream) => Download::read_any(&upstream, release).await?.sums().await?,
         None => {

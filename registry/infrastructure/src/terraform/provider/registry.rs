@@ -31,6 +31,7 @@ pub(crate) async fn handle(context: &Context, name: &str, path: &[&str]) -> Resu
             let platform = Platform::new(os, arch).ok_or_else(|| context.unknown_route())?;
             let package = &context.package(name).await?;
             let release = archive::release(package, version)?;
+            context.note_use(release);
             let build = Build {
                 context,
                 package,
