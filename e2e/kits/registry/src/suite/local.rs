@@ -1,6 +1,7 @@
 //! Shared tests of an owner's own packages.
 
 use futures_util::future::join_all;
+use platform_db::sql;
 use platform_testkit::{Request, Response};
 use serde_json::{Value, json};
 
@@ -77,6 +78,14 @@ pub async fn versions_are_listed_in_order_and_fetched_whole_or_by_range<F: Fixtu
     h.server.registry.flush_downloads().await;
     assert_eq!(h.count("registry_versions WHERE downloads = 1").await, 1);
     assert_eq!(h.count("registry_downloads WHERE downloads = 1").await, 1);
+
+    // A check of the file is a use, but no download.
+    let forget = sql!("UPDATE registry_versions SET downloaded = NULL");
+    h.server.registry.db.execute(forget).await.unwrap();
+    expect(200, h.send(Request::new("HEAD", &download)).await);
+    h.server.registry.flush_downloads().await;
+    let used = "registry_versions WHERE downloaded > 0 AND downloads = 1";
+    assert_eq!(h.count(used).await, 1);
 }
 
 pub async fn yanked_versions_are_not_offered_but_stay_downloadable<F: Fixture>(formats: Formats) {
