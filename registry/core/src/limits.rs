@@ -38,6 +38,15 @@ pub(crate) const PURGE_INTERVAL: Duration = Duration::from_secs(60);
 /// The versions purged by one batch.
 pub(crate) const PURGE_VERSIONS: u32 = 16;
 
+/// The deleted versions whose undelete window one batch ends.
+pub(crate) const EXPIRE_ROWS: u32 = 1000;
+
+/// The versions or digests that one query names when freed space is computed.
+pub(crate) const FREED_KEYS: usize = 500;
+
+/// The files that such a query returns.
+pub(crate) const FREED_FILES: usize = 5000;
+
 /// The unused blobs released by one batch.
 pub(crate) const PURGE_BLOBS: u32 = 256;
 

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use crate::content::REFERENCE_KIND;
 use crate::limits::{PURGE_BLOBS, PURGE_VERSIONS};
 use crate::version::with_ids;
-use crate::{PackageId, Registry, RegistryError, VersionId, bindings};
+use crate::{Deletions, PackageId, Registry, RegistryError, VersionId, bindings};
 
 const NO_PARENT: &str = "NOT EXISTS (SELECT 1 FROM registry_edges e WHERE e.child_id = v.id)";
 
@@ -49,12 +49,8 @@ impl Job for Purge {
 }
 
 impl Purge {
-    /// Runs one batch of each step.
     pub(crate) async fn run(registry: Arc<Registry>, _: Self) -> Result<Progress, JobError> {
-        let packages = registry.purge_packages().await?;
-        let versions = registry.purge_versions().await?;
-        let blobs = registry.purge_blobs().await?;
-        Ok(Progress::more_if(packages || versions || blobs))
+        Ok(Progress::more_if(registry.purge_due().await?))
     }
 }
 
@@ -74,13 +70,7 @@ impl Reclaimable for Registry {
     }
 
     async fn purge_deleted(&self) -> Result<(), DbError> {
-        for table in ["registry_packages", "registry_versions"] {
-            let expire = format!(
-                "UPDATE {table} SET purge_after = 0 WHERE id IN \
-                 (SELECT id FROM {table} WHERE purge_after > 0 ORDER BY purge_after, id LIMIT {PURGE_VERSIONS})"
-            );
-            while self.db.execute(sql!(expire.clone())).await?.changed(0) > 0 {}
-        }
+        self.end_undelete_windows(&Deletions::default()).await?;
         let mut batch = Batch::new();
         Purge.enqueue(&self.db, &mut batch)?;
         self.db.execute(batch).await?;
@@ -89,6 +79,15 @@ impl Reclaimable for Registry {
 }
 
 impl Registry {
+    /// Runs one batch of each step of the purge job. Returns whether anything was due.
+    #[boxed::future]
+    pub async fn purge_due(&self) -> Result<bool, RegistryError> {
+        let packages = self.purge_packages().await?;
+        let versions = self.purge_versions().await?;
+        let blobs = self.purge_blobs().await?;
+        Ok(packages || versions || blobs)
+    }
+
     async fn purge_packages(&self) -> Result<bool, RegistryError> {
         let now = self.db.now();
         let due = "SELECT id, owner_id, type, name_key FROM registry_packages \

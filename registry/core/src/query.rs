@@ -7,6 +7,7 @@ use domain::tokens::Category;
 use platform_db::{SqlBuilder, Statement, sql};
 
 use crate::RegistryError;
+use crate::content::REFERENCE_KIND;
 pub use crate::package::{JOIN_REPOSITORY, VISIBILITY, select_packages};
 pub use crate::permission::visible_packages;
 use crate::registry::search_text;
@@ -14,6 +15,23 @@ pub use crate::version::select_versions;
 
 /// The words of a search that count.
 const MAX_SEARCH_WORDS: usize = 8;
+
+/// Joins a row `b` of `registry_blobs` to the files that have it, their versions `v` and their packages `p`.
+pub const JOIN_HOLDERS: &str = "CROSS JOIN registry_files f ON f.blob_id = b.id \
+     CROSS JOIN registry_versions v ON v.id = f.version_id CROSS JOIN registry_packages p ON p.id = v.package_id";
+
+/// The condition that neither the version `v` nor its package `p` is deleted.
+pub const IS_LIVE: &str = "v.deletion IS NULL AND p.tombstone = 0";
+
+/// Returns the condition that anything but the packages of `d.owner_id` holds the content `d.sha256` of `d.domain`.
+/// Only site administrators may learn the result.
+pub fn is_held_elsewhere() -> String {
+    format!(
+        "EXISTS (SELECT 1 FROM blobs s CROSS JOIN blob_references r ON r.blob_id = s.id \
+         WHERE s.domain = d.domain AND s.sha256 = d.sha256 AND NOT EXISTS (SELECT 1 FROM registry_blobs o \
+         WHERE o.id = r.holder AND r.kind = '{REFERENCE_KIND}' AND o.owner_id + 0 = d.owner_id))"
+    )
+}
 
 /// Starts a query of the packages `p` of owners `u` that the viewer sees and that are [`matching`].
 pub fn select_matching(viewer: &Viewer, words: &str) -> Result<SqlBuilder, RegistryError> {
