@@ -6,6 +6,7 @@ mod module;
 mod packages;
 mod pages;
 mod registries;
+mod space;
 mod statistics;
 mod storage;
 mod versions;

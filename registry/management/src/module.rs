@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use domain::Unit;
+use domain::accounts::OwnedData;
 use frontend_core::cluster::ClusterSource;
 use frontend_core::routing::{ApiRouter, extension};
 use frontend_core::{AppState, Asset, Module, NavigationArea, NavigationEntry};
@@ -13,9 +14,10 @@ use platform_jobs::Schedule;
 use registry_protocol::PackageServer;
 
 use crate::limits::STATISTICS_INTERVAL;
+use crate::space::{MeasureSpace, OWNED_ROWS, Reclaim};
 use crate::statistics::{MeasureStorage, SCHEMA};
 use crate::storage::Storage;
-use crate::{api, pages};
+use crate::{api, pages, space};
 
 /// The REST API below `/api/v1/registry`, and the pages of packages that are not images. It needs
 /// the registry's and the upstreams' modules.
@@ -43,7 +45,7 @@ impl ManagementModule {
 
     fn storage(&self) -> Storage {
         Storage {
-            state: Arc::clone(&self.server.registry.state),
+            registry: Arc::clone(&self.server.registry),
             cluster: self.cluster.clone(),
         }
     }
@@ -57,16 +59,25 @@ impl Module for ManagementModule {
     fn register_jobs(&self, jobs: &mut platform_jobs::Registry) {
         let schedule = Schedule::every(STATISTICS_INTERVAL);
         jobs.schedule(schedule, self.storage(), MeasureStorage::run);
+        jobs.register(Arc::clone(&self.server.registry), MeasureSpace::run);
+        jobs.register(self.storage(), Reclaim::run);
+    }
+
+    fn owned_data(&self) -> Vec<OwnedData> {
+        vec![OWNED_ROWS]
     }
 
     fn api_routes(&self) -> ApiRouter {
         api::routes()
+            .merge(space::api::routes())
             .layer(extension(Arc::clone(&self.server)))
             .layer(extension(self.storage()))
     }
 
     fn page_routes(&self) -> Router<Arc<AppState>> {
-        pages::routes().layer(extension(Arc::clone(&self.server)))
+        pages::routes()
+            .merge(space::pages::routes())
+            .layer(extension(Arc::clone(&self.server)))
     }
 
     fn navigation(&self) -> Vec<NavigationEntry> {
@@ -77,6 +88,13 @@ impl Module for ManagementModule {
             entry(NavigationArea::Repository, "/packages")
                 .order(45)
                 .unit(Unit::Packages),
+            NavigationEntry::new(
+                NavigationArea::Administration,
+                "Package storage",
+                space::pages::SITE_PATH,
+            )
+            .icon(icons::LuPackage)
+            .order(87),
         ]
     }
 

@@ -16,8 +16,8 @@ use registry_core::query::{
     JOIN_REPOSITORY, best_match_first, select_matching, select_packages, visible_packages,
 };
 use registry_core::{
-    Authorized, Dependency, Owners, Package, PackageKey, Registry, RegistryError, search_text,
-    similar_key,
+    Authorized, Dependency, OwnerAccess, Owners, Package, PackageKey, Registry, RegistryError,
+    search_text, similar_key,
 };
 use registry_protocol::PackageServer;
 use registry_upstream::Settings;
@@ -97,6 +97,17 @@ impl Packages {
         }
     }
 
+    /// Returns the type that a filter names, or `None` if it is empty.
+    pub(crate) fn type_filter(&self, name: &str) -> Result<Option<&'static str>, RegistryError> {
+        match self.stored_type(name) {
+            None if !name.is_empty() => Err(RegistryError::Invalid {
+                field: "type",
+                rule: "use a package type of this registry, such as npm or container",
+            }),
+            stored => Ok(stored),
+        }
+    }
+
     /// Returns the form in which a type stores a name, or `None` if the name is invalid.
     fn stored_name(&self, package_type: &str, name: &str) -> Option<String> {
         match self.server.format(package_type) {
@@ -168,6 +179,14 @@ impl Packages {
         Ok(access)
     }
 
+    /// Opens all packages of an owner.
+    pub(crate) async fn open_owner<P: Permission>(
+        &self,
+        name: &str,
+    ) -> Result<OwnerAccess<P>, RegistryError> {
+        Box::pin(self.registry().open_owner(&self.viewer, name)).await
+    }
+
     /// Opens a package by its id, as it appears in a path.
     pub(crate) async fn open_by_id<P: Permission>(
         &self,
@@ -204,13 +223,7 @@ impl Packages {
         slice: Slice,
     ) -> Result<Page<Package>, RegistryError> {
         let mut query = self.select(&filter.q)?;
-        if !filter.package_type.is_empty() {
-            let stored = self
-                .stored_type(&filter.package_type)
-                .ok_or(RegistryError::Invalid {
-                    field: "type",
-                    rule: "use a package type of this registry, such as npm or container",
-                })?;
+        if let Some(stored) = self.type_filter(&filter.package_type)? {
             query.push(sql!("AND p.type = $1", stored));
         }
         if !filter.namespace.is_empty() {

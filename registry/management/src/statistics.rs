@@ -11,18 +11,32 @@ use serde::{Deserialize, Serialize};
 use crate::limits::{LARGE_SITE_ROWS, STATISTICS_LIFE, STATISTICS_REFRESH};
 use crate::storage::{Storage, StorageStats};
 
-/// The one row of `registry_statistics` holds the last measurement as JSON.
 pub(crate) const SCHEMA: Schema = Schema {
     module: "registry_management",
-    migrations: &[(
-        "statistics",
-        "CREATE TABLE registry_statistics (
+    migrations: &[("statistics", STATISTICS), ("space", SPACE)],
+};
+
+/// The one row holds the last measurement as JSON.
+const STATISTICS: &str = "CREATE TABLE registry_statistics (
     id BIGINT NOT NULL PRIMARY KEY,
     measured BIGINT NOT NULL,
     content TEXT NOT NULL
-)",
-    )],
-};
+)";
+
+/// The last measurement of each large owner, whose id is the `scope`, and of a large site's owners, with the scope 0.
+/// The row with the `owner_id` 0 dates a complete measurement.
+const SPACE: &str = "CREATE TABLE registry_space (
+    scope BIGINT NOT NULL,
+    owner_id BIGINT NOT NULL,
+    type TEXT NOT NULL,
+    name_key TEXT NOT NULL,
+    size BIGINT NOT NULL,
+    unique_size BIGINT NOT NULL,
+    deleted_size BIGINT NOT NULL,
+    last_used BIGINT,
+    measured BIGINT NOT NULL,
+    PRIMARY KEY (scope, owner_id, type, name_key)
+)";
 
 /// The job that measures a large site: on a schedule, and when a request finds old figures.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -71,7 +85,7 @@ impl Storage {
     }
 
     async fn request_measurement(&self, delay: Duration) -> Result<(), DbError> {
-        let (db, mut batch) = (&self.state.forge.db, Batch::new());
+        let (db, mut batch) = (&self.registry.db, Batch::new());
         MeasureStorage { is_requested: true }.enqueue_after(db, &mut batch, delay)?;
         db.execute(batch).await.map(drop)
     }
@@ -83,12 +97,12 @@ impl Storage {
              (SELECT 1 FROM registry_blobs LIMIT 1 OFFSET {LARGE_SITE_ROWS}), \
              (SELECT 1 FROM registry_cache LIMIT 1 OFFSET {LARGE_SITE_ROWS}), 0) AS is_large"
         );
-        self.state.forge.db.fetch_one(sql!(select)).await
+        self.registry.db.fetch_one(sql!(select)).await
     }
 
     /// Returns the last figures with their age. Those that this release cannot read count as none.
     async fn stored(&self) -> Result<Option<(StorageStats, Duration)>, DbError> {
-        let db = &self.state.forge.db;
+        let db = &self.registry.db;
         let select = sql!("SELECT measured, content FROM registry_statistics WHERE id = 1");
         let row: Option<(Timestamp, String)> = db.fetch_optional(select).await?;
         Ok(row.and_then(|(measured, content)| {
@@ -99,7 +113,7 @@ impl Storage {
     }
 
     async fn measure_and_store(&self) -> Result<StorageStats, DbError> {
-        let db = &self.state.forge.db;
+        let db = &self.registry.db;
         let measured = db.now();
         let stats = self.measure().await?;
         let content = serde_json::to_string(&stats)

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use domain::audit::Event;
 use domain::quotas::digest_ranges;
-use frontend_core::AppState;
 use frontend_core::cluster::ClusterSource;
 use platform_db::{Batch, DbError, sql};
 use platform_jobs::Queue;
+use registry_core::Registry;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -38,7 +38,7 @@ const UNUSED_BLOBS: &str = "FROM blobs b WHERE b.idle_since IS NOT NULL \
 /// The registry's storage, for site administrators.
 #[derive(Clone, Debug)]
 pub(crate) struct Storage {
-    pub(crate) state: Arc<AppState>,
+    pub(crate) registry: Arc<Registry>,
     pub(crate) cluster: Option<Arc<dyn ClusterSource>>,
 }
 
@@ -118,7 +118,7 @@ fn ratio(logical: u64, stored: u64) -> Option<f64> {
 impl Storage {
     /// Measures the storage. It reads every file's row.
     pub(crate) async fn measure(&self) -> Result<StorageStats, DbError> {
-        let db = &self.state.forge.db;
+        let db = &self.registry.db;
         let mut types = self.files_by_type().await?;
         let by_type = format!(
             "SELECT type, CAST(sum(size) AS BIGINT) AS bytes FROM \
@@ -167,7 +167,7 @@ impl Storage {
     async fn files_by_type(&self) -> Result<BTreeMap<String, TypeStats>, DbError> {
         const LAST: &str = "SELECT max(id) FROM \
              (SELECT id FROM registry_packages WHERE id > $1 ORDER BY id LIMIT $2) AS page";
-        let (db, mut after) = (&self.state.forge.db, 0_i64);
+        let (db, mut after) = (&self.registry.db, 0_i64);
         let mut types: BTreeMap<String, TypeStats> = BTreeMap::new();
         while let Some(last) = db
             .fetch_one::<Option<i64>>(sql!(LAST, after, PACKAGES_PER_QUERY))
@@ -198,7 +198,7 @@ impl Storage {
                 return Ok(None);
             }
         };
-        let owners = self.state.forge.quotas.survey().await?;
+        let owners = self.registry.state.forge.quotas.survey().await?;
         let logical_bytes = owners.values().flatten().sum();
         let usages = Vec::from_iter(report.nodes.iter().filter_map(|node| node.usage));
         let disk_bytes: u64 = usages.iter().map(|usage| usage.stored_bytes).sum();
@@ -214,8 +214,9 @@ impl Storage {
 
     /// Counts what a collection would start on now.
     pub(crate) async fn garbage(&self) -> Result<Garbage, DbError> {
-        let db = &self.state.forge.db;
-        let grace = u64::try_from(self.state.config.blobs.grace.as_millis()).unwrap_or(u64::MAX);
+        let db = &self.registry.db;
+        let grace =
+            u64::try_from(self.registry.state.config.blobs.grace.as_millis()).unwrap_or(u64::MAX);
         let bytes = "CAST(coalesce(sum(b.size), 0) AS BIGINT)";
         let query = format!(
             "SELECT (SELECT count(*) FROM registry_packages WHERE purge_after <= $1) AS packages, \
@@ -234,7 +235,7 @@ impl Storage {
 
     /// Makes the collecting jobs due, and returns their names. It does not wait for them.
     pub(crate) async fn collect(&self) -> Result<Vec<&'static str>, DbError> {
-        let (db, mut started) = (&self.state.forge.db, Vec::new());
+        let (db, mut started) = (&self.registry.db, Vec::new());
         for name in COLLECTORS {
             let event = Batch::from(Event::new("job.run", name).statement(db));
             if Queue(db).run_now(name, event).await? {

@@ -118,6 +118,9 @@ async fn usage(
         (Heading::page("Storage").description(description))
         (tiles(visitor, &usage))
         @if let Some(archives) = archives { (archives) }
+        @if sees_all {
+            p { (Button::link("Storage by package", format!("/{}/-/package-storage", owner.name)).icon(icons::LuPackage)) }
+        }
         @if !largest.is_empty() {
             (Heading::section("Largest repositories"))
             (repositories::table(visitor, &largest))

@@ -55,6 +55,9 @@ pub(super) async fn show(
             div.tools {
                 (search_form(&visitor, "Find a package"))
                 (type_menu(&visitor, &filter.package_type, types.iter().map(String::as_str)))
+                @if access.may_write {
+                    (Button::link("Storage", format!("/{}/-/package-storage", owner.name)).icon(icons::LuHardDrive))
+                }
                 (set_up)
             }
             p.faint { (plural(page.total, "package", "packages")) }

@@ -2,13 +2,15 @@
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
-use std::sync::{Arc, LazyLock, OnceLock};
+use std::sync::{Arc, LazyLock, Mutex, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use axum::response::{IntoResponse, Response as Reply};
 use domain::{User, Viewer};
-use frontend_core::cluster::{ClusterError, ClusterReport, ClusterSource, Health, Node, NodeUsage};
+use frontend_core::cluster::{
+    ClusterError, ClusterReport, ClusterSource, Erasure, Health, Node, NodeUsage,
+};
 use frontend_home::HomeModule;
 use platform_blobs::Expected;
 use platform_outbound::{HttpClient, OutboundConfig};
@@ -20,7 +22,7 @@ use registry_protocol::{
     Publication, PublishedFile, Setup, Upload, encode_segment,
 };
 use registry_upstream::{UpstreamModule, Upstreams};
-use runtime::ManualClock;
+use runtime::{ManualClock, Timestamp};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -127,11 +129,24 @@ impl Format for Demo {
 }
 
 /// Two nodes with 5 bytes each, which are the two copies of the same chunks.
-#[derive(Debug)]
-struct TwoNodes;
+#[derive(Debug, Default)]
+pub(crate) struct TwoNodes {
+    /// The key of each poll of an erasure. The second one finds it done.
+    pub(crate) erasures: Mutex<Vec<Timestamp>>,
+}
 
 #[async_trait]
 impl ClusterSource for TwoNodes {
+    async fn erase(&self, since: Timestamp) -> Result<Erasure, ClusterError> {
+        let mut erasures = self.erasures.lock().unwrap();
+        let is_done = erasures.contains(&since);
+        erasures.push(since);
+        Ok(Erasure {
+            is_done,
+            ..Erasure::default()
+        })
+    }
+
     async fn report(&self) -> Result<ClusterReport, ClusterError> {
         let usage = Some(NodeUsage {
             stored_bytes: 5,
@@ -160,6 +175,7 @@ pub(crate) struct Harness {
     pub(crate) server: Arc<PackageServer>,
     pub(crate) alice: User,
     pub(crate) clock: ManualClock,
+    pub(crate) nodes: Arc<TwoNodes>,
 }
 
 impl Harness {
@@ -171,6 +187,8 @@ impl Harness {
         let (runtime, clock) = manual_clock();
         let first = Arc::new(OnceLock::new());
         let slot = Arc::clone(&first);
+        let nodes = Arc::new(TwoNodes::default());
+        let cluster = Arc::clone(&nodes);
         let builder = TestForge::builder().runtime(runtime).modules(move |state| {
             let outbound = OutboundConfig {
                 allow: "127.0.0.1/32".parse().unwrap(),
@@ -185,7 +203,7 @@ impl Harness {
                 Box::new(RegistryModule::new(&registry)),
                 Box::new(UpstreamModule::new(&upstreams)),
                 Box::new(ProtocolModule::new(&server)),
-                Box::new(ManagementModule::new(&server).with_cluster(Arc::new(TwoNodes))),
+                Box::new(ManagementModule::new(&server).with_cluster(cluster.clone())),
             ]
         });
         let forge = Box::pin(builder.start()).await;
@@ -197,6 +215,7 @@ impl Harness {
             forge,
             alice,
             clock,
+            nodes,
         }
     }
 

@@ -5,4 +5,5 @@ pub(crate) mod harness;
 mod linking;
 mod pages;
 mod registries;
+mod space;
 mod storage;
