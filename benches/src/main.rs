@@ -79,6 +79,8 @@ enum Command {
     Neighbours(neighbours::Options),
     /// The costs of pages, jobs and operations at two sizes.
     Scale(scale::Options),
+    /// Retention, the storage page and the export of a cache, at two numbers of versions.
+    Retention(scale::retention::Options),
     /// Git, the registry and CI under load at the same time.
     Mixed(scale::mixed::Options),
     /// Thousands of users who browse, clone, push and install through several frontends.
@@ -119,6 +121,7 @@ fn main() -> ExitCode {
         Command::Regions(options) => regions::run(&options),
         Command::Neighbours(options) => neighbours::run(&options),
         Command::Scale(options) => scale::run(&options),
+        Command::Retention(options) => scale::retention::run(&options),
         Command::Mixed(options) => scale::mixed::run(&options),
         Command::Users(options) => scale::users::run(&options),
         Command::Team(options) => team::run(&options),

@@ -165,7 +165,7 @@ const CHORES: &[(&str, &str, Chore)] = &[
     ),
     (
         "bench",
-        "measure git serving beside git's http-backend (bare repositories; --help), or `registry`, `packages`, `requests`, `space`, `ci`, `review`, `web`, `search`, `import`, `tags`, `ref-history`, `rules`, `scale`, `mixed` or `users`",
+        "measure git serving beside git's http-backend (bare repositories; --help), or `registry`, `packages`, `requests`, `space`, `ci`, `review`, `web`, `search`, `import`, `tags`, `ref-history`, `rules`, `scale`, `retention`, `mixed` or `users`",
         programs::bench,
     ),
     (

@@ -97,6 +97,7 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), String> {
                 "ci-start",
                 "regions",
                 "requests",
+                "retention",
                 "review",
                 "rules",
                 "scale",

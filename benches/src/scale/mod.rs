@@ -2,6 +2,7 @@
 
 mod growth;
 pub(crate) mod mixed;
+pub(crate) mod retention;
 mod seed;
 mod site;
 pub(crate) mod users;

@@ -12,7 +12,7 @@ const ISSUES_PER_RUN: u64 = 10;
 /// The time over which the copies are spread: 80 days.
 const SPAN_MILLIS: u64 = 80 * 86_400_000;
 /// The start of a digest, which is unique and evenly spread over its first three digits.
-const KEY: &str = "(substr('0123456789abcdef', i % 16 + 1, 1) \
+pub(super) const KEY: &str = "(substr('0123456789abcdef', i % 16 + 1, 1) \
      || substr('0123456789abcdef', i / 16 % 16 + 1, 1) \
      || substr('0123456789abcdef', i / 256 % 16 + 1, 1) || (10000000000 + i))";
 
@@ -20,6 +20,8 @@ const KEY: &str = "(substr('0123456789abcdef', i % 16 + 1, 1) \
 pub(super) struct Plan {
     /// The issues, each with an activity, and the package versions. There are a tenth as many runs.
     pub(super) size: u64,
+    /// The versions of each copied package.
+    pub(super) versions_per_package: u64,
     /// The copied users. They take turns as authors.
     pub(super) users: u64,
     /// Issue `i` is in the repository at `i` modulo the length, and has the number `i + 1`.
@@ -38,6 +40,7 @@ impl Plan {
         let (&(first, owner), others) = rows.split_first().context("there is no repository")?;
         Ok(Self {
             size,
+            versions_per_package: VERSIONS_PER_PACKAGE,
             users: USERS,
             repositories: others.iter().flat_map(|(id, _)| [first, *id]).collect(),
             owners: vec![owner],
@@ -54,7 +57,7 @@ pub(super) async fn copy_users(db: &Db, count: u64) -> Result<()> {
 /// Adds the issues, packages and runs of a plan. The site must have one real one of each.
 pub(super) async fn fill(db: &Db, plan: &Plan) -> Result<()> {
     let (size, start) = (plan.size, db.now().millis() - SPAN_MILLIS);
-    let packages = size / VERSIONS_PER_PACKAGE;
+    let packages = size / plan.versions_per_package;
     let package = format!("(1 + i % {packages})");
     let revisions = if plan.is_searchable { "1 = 1" } else { "1 = 0" };
     for (template, count) in [

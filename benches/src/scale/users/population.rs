@@ -149,6 +149,7 @@ impl Population {
         let rows: Vec<(i64, i64)> = site.db.fetch_all(sql!(select)).await?;
         Ok(Plan {
             size: (self.repositories() * ISSUES) as u64,
+            versions_per_package: VERSIONS_PER_PACKAGE,
             users: self.users() as u64,
             repositories: rows.iter().map(|row| row.0).collect(),
             owners: rows
