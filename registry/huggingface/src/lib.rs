@@ -67,6 +67,10 @@ impl Format for HuggingFace {
         MAIN
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[r#""siblings""#, r#""branches""#]
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         (routes::handle(context).await).or_else(error::Failure::into_result)
     }

@@ -184,7 +184,11 @@ pub(crate) async fn find(
             false => None,
         };
         if let Some(info) = found.as_ref().filter(|_| !is_commit_id(name)) {
-            let id = info.commit.version.clone();
+            let branch = info_request(&upstream, repo, name);
+            let cached = context
+                .cached_revision(&upstream, &repo.name, &branch)
+                .await?;
+            let id = cached.unwrap_or_else(|| info.commit.version.clone());
             found = read_info(&upstream, repo, &id).await?;
         }
         let Some(info) = found else {

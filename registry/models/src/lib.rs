@@ -72,6 +72,10 @@ impl Format for Kind {
         parse_version(version).is_some_and(|it| !it.pre.is_empty())
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[r#""versions""#, r#""model_path""#, "\n[]"]
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(*self, context).await
     }

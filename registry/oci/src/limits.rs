@@ -53,6 +53,9 @@ pub(crate) const MAX_UPSTREAM_TAG_PAGES: usize = 200;
 /// The manifests of an upstream's tag among which one of the minimum age is sought.
 pub(crate) const MAX_TAG_HISTORY: usize = 100;
 
+/// The manifests of an upstream's tag among which a cached image is sought during an outage.
+pub(crate) const MAX_FALLBACK_MANIFESTS: u32 = 32;
+
 /// The entries of an upstream's index that are dated by it.
 pub(crate) const MAX_DATED_ENTRIES: usize = 100;
 

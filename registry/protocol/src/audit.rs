@@ -130,7 +130,8 @@ struct HostedNames {
 }
 
 impl Upstream {
-    /// Posts a query, which is not cached. `None` means that the upstream has no such endpoint.
+    /// Posts a query, which is not cached. `None` means that the upstream has no such endpoint, or that the
+    /// remote is offline.
     #[boxed::future]
     pub async fn post(
         &self,
@@ -138,6 +139,9 @@ impl Upstream {
         content_type: &'static str,
         body: String,
     ) -> Result<Option<Bytes>> {
+        if self.is_offline() {
+            return Ok(None);
+        }
         let (upstreams, body) = (&self.server.upstreams, (content_type, body.into()));
         Ok(upstreams.query(&self.remote, location, Some(body)).await?)
     }

@@ -11,6 +11,7 @@ use runtime::Timestamp;
 
 use crate::content_dates::older_than;
 use crate::limits::{MAX_CATALOG_ATTEMPTS, RETAINED_FOR};
+use crate::outage::InventoryRevision;
 use crate::package::Origin;
 use crate::server::{Fingerprint, Weighed};
 use crate::upstream::{Listing, Subject};
@@ -32,6 +33,8 @@ pub struct Catalog {
 struct Inputs {
     state: CatalogState,
     listings: Vec<Arc<Listing>>,
+    /// For each listing, the revision of its remote's cache if only that is offered.
+    steered: Vec<Option<InventoryRevision>>,
     /// The lower-case names that are bound to another remote, each with the position of a listing that would supply it.
     withheld: BTreeSet<(usize, String)>,
     now: Timestamp,
@@ -94,7 +97,7 @@ impl Context {
             let _permit = self.admit_expensive().await?;
             self.count_render();
             let heads = heads.ok_or_else(contended)?;
-            let catalog = self.build_catalog(&inputs, heads).await?;
+            let catalog = self.build_catalog(&inputs, section, heads).await?;
             let site = self.site.clone();
             let work = move || {
                 let mut files = render(&catalog, &site)?;
@@ -125,6 +128,7 @@ impl Context {
         let mut inputs = Inputs {
             state: CatalogState::default(),
             listings: Vec::new(),
+            steered: Vec::new(),
             withheld: BTreeSet::new(),
             now: self.now(),
             rendered: None,
@@ -132,6 +136,9 @@ impl Context {
         for remote in &self.source.remotes {
             let listing = Box::pin(self.listing(remote, Subject::Catalog(section)));
             inputs.listings.push(listing.await?);
+            inputs
+                .steered
+                .push(self.steering_revision(remote, None).await?);
         }
         inputs.withheld = Box::pin(self.withheld(section, &inputs.listings)).await?;
         for _ in 0..MAX_CATALOG_ATTEMPTS {
@@ -233,6 +240,7 @@ impl Context {
             self.format.name(),
             inputs.state,
             Vec::from_iter(listings),
+            &inputs.steered,
             &inputs.withheld,
             named,
             period,
@@ -240,7 +248,12 @@ impl Context {
         Fingerprint::of(("catalog", sources, &*self.site, section, variant))
     }
 
-    async fn build_catalog(&self, inputs: &Inputs, mut heads: Vec<PackageHead>) -> Result<Catalog> {
+    async fn build_catalog(
+        &self,
+        inputs: &Inputs,
+        section: &str,
+        mut heads: Vec<PackageHead>,
+    ) -> Result<Catalog> {
         let (registry, source, format) = (self.registry(), &self.source, self.format.name());
         let mut taken = HashSet::new();
         if let Owners::Ids(owners) = &source.owners {
@@ -275,6 +288,10 @@ impl Context {
                 .max(listing.changed)
                 .max(matured.unwrap_or_default());
             let origin = Origin::Remote(Arc::new(remote.clone()));
+            let steering = match inputs.steered[at] {
+                Some(_) => Some(self.catalog_steering(remote, section).await?),
+                None => None,
+            };
             for index in &listing.packages {
                 let name = index.name.as_str();
                 if inputs.withheld.contains(&(at, name.to_lowercase())) {
@@ -285,11 +302,15 @@ impl Context {
                     continue;
                 }
                 let cutoff = source.policy.cutoff_of(name, inputs.now);
+                let mut index = cutoff.map_or_else(
+                    || Arc::clone(index),
+                    |cutoff| older_than(index, &listing.cached, cutoff),
+                );
+                if let Some(steering) = &steering {
+                    index = steering.apply(&index);
+                }
                 packages.push(Package {
-                    index: cutoff.map_or_else(
-                        || Arc::clone(index),
-                        |cutoff| older_than(index, &listing.cached, cutoff),
-                    ),
+                    index,
                     fingerprint: Fingerprint::default(),
                     origin: origin.clone(),
                 });
@@ -309,6 +330,7 @@ impl Context {
             charged_to: None,
             domain: self.registry().state.dedup_domain(&self.site.owner),
             keep: RETAINED_FOR,
+            origin: None,
         };
         (
             scope,

@@ -155,7 +155,11 @@ impl Upstream {
     #[boxed::future]
     async fn first_document(&self, locations: &[String]) -> Result<Option<Blob>> {
         let (upstreams, mut failure) = (&self.server.upstreams, None);
-        for fetch in locations.iter().map(Fetch::index) {
+        for location in locations {
+            let fetch = Fetch {
+                is_marked: true,
+                ..Fetch::index(location)
+            };
             // During an outage, a later location may be the one that is cached.
             if failure.is_some() && !upstreams.is_cached(&self.remote, &fetch).await? {
                 continue;

@@ -83,6 +83,9 @@ pub(crate) const TRICKLE_BYTES: u64 = 4096;
 /// The most upstream indexes that one request keeps track of.
 pub(crate) const MAX_CONSULTED_INDEXES: usize = 256;
 
+/// The most versions of a branch among which a cached one is sought.
+pub(crate) const MAX_EARLIER_REVISIONS: u32 = 100;
+
 /// The largest description of a cached file that is kept in case the upstream removes it.
 pub(crate) const MAX_FILE_RECORD_BYTES: usize = 512 << 10;
 

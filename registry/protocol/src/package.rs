@@ -361,7 +361,7 @@ impl Context {
         Err(missing(name))
     }
 
-    /// Returns one remote's package without the versions that are too new.
+    /// Returns one remote's package without the versions that are too new, and steered to its cache in an outage.
     pub(crate) async fn remote_package(
         &self,
         remote: &Remote,
@@ -393,6 +393,7 @@ impl Context {
         if index.releases.is_empty() {
             return Err(self.too_new(&format!("every version of {name}")));
         }
+        let (index, fingerprint) = self.steer(&remote, (index, fingerprint)).await?;
         Ok(Some(Package {
             index,
             fingerprint,

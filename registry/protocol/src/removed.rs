@@ -46,7 +46,8 @@ impl FileRecord {
             md5,
         } = file.checksums.clone();
         Self {
-            is_yanked: release.is_yanked() && release.reason != REASON,
+            is_yanked: release.is_yanked()
+                && ![REASON, crate::UNCACHED_REASON].contains(&release.reason.as_str()),
             version_metadata: release.metadata.clone(),
             version_published: release.published,
             location: match &file.source {

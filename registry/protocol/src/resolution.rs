@@ -32,6 +32,12 @@ pub(crate) struct Resolution {
     is_removed: bool,
     /// Whether a merged package lacks the versions of a remote that failed.
     pub(crate) is_incomplete: bool,
+    /// Whether a remote offers only what it has cached.
+    pub(crate) is_steered: bool,
+    /// Whether a package lacks files for that reason.
+    pub(crate) lacks_files: bool,
+    /// Whether the request may be for such a file, so that nothing is left out.
+    pub(crate) needs_all_files: bool,
     /// The failure that ended the search for a merged package. It replaces a 404, which clients remember.
     pub(crate) failure: Option<Error>,
 }
@@ -103,7 +109,8 @@ impl Context {
         }
     }
 
-    /// Handles a read. If it misses in a cached index that the upstream has changed, it runs once more.
+    /// Handles a read. If it misses in a cached index that the upstream has changed, or that lacks the uncached
+    /// files, it runs once more.
     pub(crate) async fn handle_read(&self) -> Result<Response> {
         let started = self.now();
         let mut result = self.format.handle(self).await;
@@ -114,16 +121,26 @@ impl Context {
         if let Some(failure) = failure.filter(|_| status == StatusCode::NOT_FOUND) {
             return Err(failure);
         }
-        if status == StatusCode::NOT_FOUND && Box::pin(self.revalidate_indexes(started)).await {
+        let lacks_files = self.resolution().lacks_files;
+        if status == StatusCode::NOT_FOUND
+            && (Box::pin(self.revalidate_indexes(started)).await || lacks_files)
+        {
+            self.resolution().needs_all_files = lacks_files;
             result = self.format.handle(self).await;
+        }
+        if let Err(error) = &mut result
+            && error.is_not_found()
+            && self.source.remotes.iter().any(|it| it.settings.offline)
+        {
+            error.message += "; an offline remote serves only what it has cached";
         }
         let (mut response, resolution) = (result?, self.resolution());
         let headers = response.headers_mut();
         if resolution.is_removed {
             headers.insert(REMOVED_HEADER, HeaderValue::from_static("true"));
         }
-        if resolution.is_incomplete {
-            let warning = "199 - \"An upstream failed, so versions may be missing\"";
+        if resolution.is_incomplete || resolution.is_steered {
+            let warning = "199 - \"An upstream is unavailable, so versions may be missing\"";
             headers.insert(header::WARNING, HeaderValue::from_static(warning));
         }
         Ok(response)

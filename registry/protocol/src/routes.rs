@@ -350,6 +350,9 @@ async fn open(context: &mut Context, address: Address) -> Result<()> {
     let asked =
         (remotes.iter()).filter(|it| address.format.asks_upstream(&path, &it.settings.url, &urls));
     context.source.remotes = asked.cloned().collect();
+    for remote in &mut context.source.remotes {
+        remote.index_marks = address.format.index_marks();
+    }
     if let Settings::Virtual(settings) = &named.settings {
         context.source.owners = Owners::Ids(settings.owners.clone());
         context.source.policy = Policy::of(settings);

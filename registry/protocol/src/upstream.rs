@@ -29,6 +29,8 @@ pub struct Upstream {
     pub(crate) documents: Option<Arc<dyn crate::Documents>>,
     /// Whether it is read for a registry with a minimum age.
     pub(crate) needs_times: bool,
+    /// Whether its documents list packages, and so have the type's marks.
+    pub(crate) is_listing: bool,
 }
 
 impl Upstream {
@@ -44,6 +46,7 @@ impl Upstream {
             permit,
             documents: None,
             needs_times: false,
+            is_listing: false,
         }
     }
 
@@ -70,6 +73,11 @@ impl Upstream {
         self.remote.keeps_removed()
     }
 
+    /// Whether the remote sends no requests, so that its documents are never replaced.
+    pub fn is_offline(&self) -> bool {
+        self.remote.settings.offline
+    }
+
     /// Returns the current time.
     pub fn now(&self) -> Timestamp {
         self.server.registry.db.now()
@@ -78,6 +86,10 @@ impl Upstream {
     /// Reads a document through the cache. `None` means that the upstream does not have it.
     #[boxed::future]
     pub async fn get(&self, fetch: Fetch) -> Result<Option<Bytes>> {
+        let fetch = Fetch {
+            is_marked: self.is_listing,
+            ..fetch
+        };
         if self.reads().len() >= MAX_UPSTREAM_DOCUMENTS {
             return Err(Error::invalid(format!(
                 "an index has more than {MAX_UPSTREAM_DOCUMENTS} documents"
@@ -283,6 +295,7 @@ impl Context {
         };
         let upstream = Upstream {
             needs_times,
+            is_listing: true,
             ..Upstream::new(&self.server, remote, permit)
         };
         let format = self.format;

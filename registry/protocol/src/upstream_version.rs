@@ -45,6 +45,12 @@ impl UpstreamVersion<'_> {
         self.remote.keeps_removed()
     }
 
+    /// Whether the upstream is unavailable, so that clients should be offered what is cached.
+    #[boxed::future]
+    pub async fn is_in_outage(&self) -> bool {
+        self.context.is_steered(self.remote).await
+    }
+
     /// Returns the error that the upstream has failed.
     pub fn failed(&self, cause: &str) -> Error {
         self.remote.failed(cause).into()

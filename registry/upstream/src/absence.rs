@@ -5,12 +5,12 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use platform_db::{DbError, SqlBuilder, sql};
+use platform_db::{DbError, SqlBuilder, Statement, sql};
 use runtime::Timestamp;
 
 use crate::fetch::Read;
 use crate::limits::{EXPIRY_ROWS, MAX_ABSENCES};
-use crate::{Remote, UpstreamError, Upstreams};
+use crate::{CacheScope, Remote, UpstreamError, Upstreams};
 
 /// The position and the failure of the first remote whose absence a request has replayed.
 #[derive(Clone, Debug, Default)]
@@ -24,6 +24,14 @@ impl Remote {
             .as_ref()
             .filter(|it| it.0 < self.position)
             .map(|it| it.1.clone())
+    }
+}
+
+impl CacheScope {
+    /// Returns the statement that stores the absence of the entry with this id.
+    pub(crate) fn absence_statement(&self, id: &str, now: Timestamp) -> Statement {
+        let insert = "INSERT INTO registry_absences (id, scope, created, expires) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
+        sql!(insert, id, self.id, now, self.expiry(now))
     }
 }
 
@@ -48,7 +56,7 @@ impl Upstreams {
             Some(scope) => vec![sql!("scope = $1", scope)],
             // The newest go first, so that a flood of invented names does not displace those of real builds.
             None => vec![
-                sql!("expires <= $1", db.now()),
+                sql!(crate::expiry::EXPIRED, db.now()),
                 sql!(
                     "scope = (SELECT scope FROM registry_absences GROUP BY scope HAVING count(*) > $1 LIMIT 1) \
                      ORDER BY created DESC",
@@ -98,15 +106,8 @@ impl Read {
 
     /// Stores that the upstream lacks the content. A failure is only logged, since the response is still right.
     pub(crate) async fn record_absence(&self) {
-        let (cache, now) = (&self.remote.scope, self.now());
-        let insert = "INSERT INTO registry_absences (id, scope, created, expires) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
-        if let Err(error) = self
-            .upstreams
-            .registry
-            .db
-            .execute(sql!(insert, self.id(), cache.id, now, cache.expiry(now)))
-            .await
-        {
+        let insert = self.remote.scope.absence_statement(&self.id(), self.now());
+        if let Err(error) = self.upstreams.registry.db.execute(insert).await {
             tracing::warn!(%error, "the absence of an upstream's content was not recorded");
         }
     }

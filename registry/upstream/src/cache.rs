@@ -11,14 +11,13 @@ use domain::AccountId;
 use domain::quotas::{QuotaKind, UsageSource};
 use futures_util::{Stream, stream};
 use platform_blobs::{Blob, Expected, Reference, StagedBlob, UnstagedBlob, WriteOptions};
-use platform_db::{Batch, DbError, SqlBuilder, Statement, scope, sql};
-use platform_jobs::{Job, JobError, Progress};
+use platform_db::{Batch, SqlBuilder, Statement, scope, sql};
 use registry_core::Checksums;
 use runtime::Timestamp;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use storage_node_api::DedupDomain;
 
-use crate::limits::{EXPIRY_ROWS, USE_PRECISION};
+use crate::limits::USE_PRECISION;
 use crate::{Fetch, Remote, UpstreamError, Upstreams};
 
 pub(crate) const REFERENCE_KIND: &str = "registry_cache";
@@ -41,12 +40,23 @@ pub struct CacheScope {
     pub domain: DedupDomain,
     /// How long an unused entry is kept at least.
     pub keep: Duration,
+    /// The id of the remote whose entries were imported, from which the ids of all entries are derived.
+    pub origin: Option<i64>,
 }
 
 impl CacheScope {
     pub(crate) fn entry_id(&self, key: &str) -> String {
-        let identity = format!("{}/{key}", self.id);
-        hex::encode(&BlobId::of(identity.as_bytes()).as_bytes()[..20])
+        let identity = format!("{}/{key}", self.origin.unwrap_or(self.id));
+        let hash = hex::encode(&BlobId::of(identity.as_bytes()).as_bytes()[..20]);
+        match self.origin {
+            Some(_) => self.imported_id(&hash),
+            None => hash,
+        }
+    }
+
+    /// Returns the id here of what has this id at the origin.
+    pub(crate) fn imported_id(&self, hash: &str) -> String {
+        format!("{}-{hash}", self.id)
     }
 
     pub(crate) fn write_options(&self, max_size: u64) -> WriteOptions {
@@ -318,6 +328,21 @@ impl Upstreams {
         Ok(copy)
     }
 
+    /// Caches content that was made here as the response to a request, unless there is one.
+    #[boxed::future]
+    pub async fn cache_response(
+        &self,
+        (remote, fetch): (&Remote, &Fetch),
+        content_type: &str,
+        bytes: Bytes,
+    ) -> Result<(), UpstreamError> {
+        let (scope, (_, key)) = (&remote.scope, fetch.locate(remote)?);
+        if self.cached(scope, &key).await?.is_none() {
+            self.cache_bytes(scope, &key, content_type, bytes).await?;
+        }
+        Ok(())
+    }
+
     async fn store_copy(
         self: Arc<Self>,
         scope: CacheScope,
@@ -367,12 +392,24 @@ impl Upstreams {
         source_url: Option<&str>,
         is_evictable: bool,
     ) -> Batch {
-        let (id, sums) = (scope.entry_id(key), &entry.checksums);
-        let mut batch = Batch::from(self.remove_entries(std::slice::from_ref(&id)));
+        self.replace_entry(scope, &scope.entry_id(key), entry, source_url, is_evictable)
+    }
+
+    /// Like [`entry_batch`](Self::entry_batch), for an entry's id.
+    pub(crate) fn replace_entry(
+        &self,
+        scope: &CacheScope,
+        id: &str,
+        entry: &Cached,
+        source_url: Option<&str>,
+        is_evictable: bool,
+    ) -> Batch {
+        let sums = &entry.checksums;
+        let mut batch = Batch::from(self.remove_entries(&[id.to_owned()]));
         batch.push(sql!(
             "INSERT INTO registry_cache (id, scope, owner_id, domain, size, sha256, sha512, sha1, md5, \
-             content_type, etag, modified, stored, checked, expires, source_url, last_used) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17)",
+             content_type, etag, modified, stored, checked, expires, source_url, last_used, removed) \
+             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18)",
             id,
             scope.id,
             scope.charged_to.map_or(0, |owner| owner.0),
@@ -390,6 +427,7 @@ impl Upstreams {
             entry.expires,
             source_url,
             is_evictable.then_some(entry.checked),
+            entry.removed,
         ));
         batch.push(sql!("DELETE FROM registry_absences WHERE id = $1", id));
         batch
@@ -421,41 +459,5 @@ impl Upstreams {
             .push_in("WHERE scope", scopes)
             .push(sql!("GROUP BY scope, sha256, size) c GROUP BY scope"));
         Ok(self.registry.db.fetch_all(query.build()).await?)
-    }
-
-    /// Adds a job to the batch that removes all entries of a scope.
-    pub fn clear_scope(&self, batch: &mut Batch, scope: i64) -> Result<(), DbError> {
-        Expire { scope: Some(scope) }.enqueue(&self.registry.db, batch)
-    }
-}
-
-/// The job that removes the entries of a scope, or else all that have expired.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Expire {
-    scope: Option<i64>,
-}
-
-impl Job for Expire {
-    const NAME: &'static str = "registry.expire_cache";
-}
-
-impl Expire {
-    pub(crate) async fn run(upstreams: Arc<Upstreams>, job: Self) -> Result<Progress, JobError> {
-        let db = &upstreams.registry.db;
-        let due = SqlBuilder::new(sql!("SELECT id FROM registry_cache"))
-            .push(match job.scope {
-                Some(scope) => sql!("WHERE scope = $1", scope),
-                None => sql!("WHERE expires <= $1", db.now()),
-            })
-            .push(sql!("LIMIT $1", EXPIRY_ROWS))
-            .build();
-        let ids: Vec<String> = db.fetch_all(due).await?;
-        if !ids.is_empty() {
-            db.execute(upstreams.remove_entries(&ids)).await?;
-            ids.iter().for_each(|id| drop(upstreams.recent.remove(id)));
-        }
-        Ok(Progress::more_if(
-            upstreams.expire_absences(job.scope).await? || !ids.is_empty(),
-        ))
     }
 }

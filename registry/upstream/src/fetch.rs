@@ -79,8 +79,9 @@ impl Read {
 
     /// Whether an entry is never revalidated.
     fn is_final(&self, entry: &Cached) -> bool {
-        self.fetch.freshness == Freshness::Immutable
-            && (entry.removed.is_none() || self.fetch.keeps_removed)
+        self.remote.settings.offline
+            || self.fetch.freshness == Freshness::Immutable
+                && (entry.removed.is_none() || self.fetch.keeps_removed)
     }
 
     /// Whether an entry is served without asking the upstream.
@@ -95,7 +96,9 @@ impl Read {
     /// Returns the upstream's last response, however old: an entry, an absence, or neither.
     pub(crate) async fn stored(&self) -> Result<Found, UpstreamError> {
         let entry = self.upstreams.cached(&self.remote.scope, &self.key).await?;
-        let was_absent = entry.is_none() && self.was_absent().await?;
+        // What an offline remote lacks is missing, unless a public package could then replace a private one.
+        let is_complete = self.remote.settings.offline && !self.remote.has_private_settings();
+        let was_absent = entry.is_none() && (self.was_absent().await? || is_complete);
         Ok(Found {
             was_absent,
             ..Found::current(entry.filter(|it| self.fetch.accepts(it)))
@@ -133,6 +136,7 @@ impl Read {
             self.share(&entry).await;
             return Ok((Some(entry), "hit"));
         }
+        remote.require_online()?;
         let mut read = self.clone();
         if stored.is_known() {
             patience = Some(
@@ -153,14 +157,19 @@ impl Read {
         if outcome.is_err() && attempt.is_worth_repeating {
             outcome = Box::pin(read.download(stored, None, waiters, &mut attempt)).await;
         }
-        if let Err(error @ UpstreamError::Unavailable { .. }) = &outcome
-            && stored.is_known()
-        {
-            tracing::warn!(%error, "revalidation failed, serving the stored response");
-            match stored.was_absent {
-                true => upstreams.note_failed_check(remote),
-                false => upstreams.note_failure(remote),
+        match &outcome {
+            Err(error @ UpstreamError::Unavailable { .. }) if stored.is_known() => {
+                tracing::warn!(%error, "revalidation failed, serving the stored response");
+                match stored.was_absent {
+                    true => upstreams.note_failed_check(remote),
+                    false => upstreams.note_failure(remote),
+                }
             }
+            Err(UpstreamError::Unavailable { .. }) if read.is_host_down() => {
+                self.note_unreachable(waiters.mode);
+            }
+            _ if patience.is_some() => upstreams.note_success(remote),
+            _ => {}
         }
         outcome
     }
@@ -184,10 +193,9 @@ impl Read {
         waiters: &Waiters,
         attempt: &mut Attempt,
     ) -> Labelled {
-        let response = match (
-            self.ask_or_serve_stale(stored, patience, waiters).await?,
-            &stored.entry,
-        ) {
+        let answer = self.ask_or_serve_stale(stored, patience, waiters).await?;
+        self.note_reachable(waiters.mode);
+        let response = match (answer, &stored.entry) {
             (Answer::Content(response), _) => response,
             (_, None) if stored.was_absent => return Ok((None, "missing")),
             (_, None) => {
@@ -207,15 +215,29 @@ impl Read {
             }
         };
         // The content exists now, even if its download fails. A maintenance page proves nothing.
-        if !crate::denial::has_type(&response, "text/html")
-            && std::mem::take(&mut stored.was_absent)
-        {
+        let is_page = crate::denial::has_type(&response, "text/html");
+        attempt.guards_absence = stored.was_absent && self.fetch.is_marked;
+        if !is_page && !attempt.guards_absence {
+            self.end_absence(stored, waiters).await?;
+        }
+        let received =
+            Box::pin(self.receive(*response, stored.entry.as_ref(), waiters, attempt)).await;
+        if !is_page && !attempt.is_notice {
+            self.end_absence(stored, waiters).await?;
+        }
+        Ok((Some(received?), "fetched"))
+    }
+
+    async fn end_absence(
+        &self,
+        stored: &mut Found,
+        waiters: &Waiters,
+    ) -> Result<(), UpstreamError> {
+        if std::mem::take(&mut stored.was_absent) {
             waiters.state.send_modify(|it| it.found = None);
             self.forget_absence().await?;
         }
-        let entry =
-            Box::pin(self.receive(*response, stored.entry.as_ref(), waiters, attempt)).await?;
-        Ok((Some(entry), "fetched"))
+        Ok(())
     }
 
     /// Asks the upstream. If that takes longer than `patience`, the waiters get the stored response meanwhile.
@@ -241,7 +263,7 @@ impl Read {
                 asking.await?
             }
         };
-        self.upstreams.note_response(&self.remote, start.elapsed());
+        self.upstreams.note_latency(&self.remote, start.elapsed());
         Ok(answer)
     }
 

@@ -177,7 +177,7 @@ impl Upstreams {
     }
 
     /// Waits until a read has something for a caller in this mode.
-    async fn follow(
+    pub(crate) async fn follow(
         self: &Arc<Self>,
         remote: &Remote,
         fetch: &Fetch,

@@ -19,17 +19,21 @@ mod ecr;
 mod encoding;
 mod error;
 mod evict;
+mod expiry;
 mod fetch;
 mod fill;
 mod flight;
 mod health;
+mod inventory;
 mod limits;
 mod metrics;
 mod model;
 mod module;
 mod outage;
 mod pending;
+mod plausible;
 mod policy;
+mod portable;
 mod query;
 mod range;
 mod receive;
@@ -57,11 +61,13 @@ pub use cache::{CacheScope, Cached};
 pub use curation::{CachedVersion, Denials, DeniedVersion};
 pub use docker::{bearer_parameters, parse_realm};
 pub use error::{Backpressure, UpstreamError};
+pub use inventory::{CachedFile, Inventory};
 pub use model::{
     NamedRegistry, RegistryId, Remote, RemoteSettings, RemovedVersions, Settings, VirtualSettings,
 };
 pub use module::UpstreamModule;
 pub use policy::Policy;
+pub use portable::RemoteCache;
 pub use request::{Fetch, Freshness};
 pub use store::Definition;
 pub use versions::{ListedFile, REMOVED_HEADER, Tracking, VersionRecord};
@@ -91,6 +97,8 @@ pub struct Upstreams {
     followers: Arc<Semaphore>,
     /// The state of each upstream, by its remote and that remote's last change.
     health: quick_cache::sync::Cache<(RegistryId, Timestamp), health::Health>,
+    /// The last read of each remote that could not reach its host, and had no stored response.
+    failed_reads: quick_cache::sync::Cache<(RegistryId, Timestamp), health::FailedRead>,
     /// The time until which a remote that was refused access counts as private.
     refusing: quick_cache::sync::Cache<RegistryId, Timestamp>,
     /// The location that each upstream has last served. A denial of it shows that this server is blocked.
@@ -117,6 +125,7 @@ impl Upstreams {
             http,
             recent: quick_cache::sync::Cache::new(limits::RECENT_RESULTS),
             health: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
+            failed_reads: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
             forced: quick_cache::sync::Cache::new(limits::RECENT_RESULTS),
             paused: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),
             down: quick_cache::sync::Cache::new(limits::FAILING_REMOTES),

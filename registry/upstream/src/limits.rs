@@ -44,6 +44,9 @@ pub(crate) const MAX_ABSENCES: u64 = 500_000;
 /// How long after a failure no client waits for a revalidation.
 pub(crate) const FAILURE_PAUSE: Duration = Duration::from_secs(30);
 
+/// How long a failed download counts as an outage, unless another one succeeds.
+pub(crate) const FAILED_DOWNLOAD_PERIOD: Duration = Duration::from_secs(5 * 60);
+
 /// How often expired cache entries are removed.
 pub(crate) const EXPIRY_INTERVAL: Duration = Duration::from_secs(10 * 60);
 
@@ -141,3 +144,12 @@ pub(crate) const USE_PRECISION: Duration = Duration::from_secs(24 * 3600);
 pub(crate) const EVICTED_BYTES: u64 = 32 << 10;
 /// The cached addresses that are requested to confirm a remote's access after a denial.
 pub(crate) const ACCESS_SAMPLES: u32 = 3;
+
+/// The most bytes of text that store one item of a bundle.
+pub(crate) const MAX_ITEM_BYTES: usize = 1008 << 10;
+
+/// The bytes of text after which an import starts another batch.
+pub(crate) const IMPORT_BATCH_BYTES: usize = 512 << 10;
+
+/// The statements after which an import starts another batch.
+pub(crate) const IMPORT_BATCH_STATEMENTS: usize = 200;

@@ -43,6 +43,7 @@ pub struct NamedRegistry {
     pub settings: Settings,
     /// The time of the last change, which differs after every change.
     pub updated: Timestamp,
+    pub(crate) origin: Option<i64>,
 }
 
 fn parse_settings<'de, D: Deserializer<'de>>(column: D) -> Result<Settings, D::Error> {
@@ -87,6 +88,8 @@ pub struct RemoteSettings {
     pub signing_key: String,
     /// The treatment of cached versions that the upstream removes.
     pub removed_versions: RemovedVersions,
+    /// Whether it sends no request, expires nothing and lists only what it has.
+    pub offline: bool,
 }
 
 impl Default for RemoteSettings {
@@ -104,6 +107,7 @@ impl Default for RemoteSettings {
             skip_when_down: false,
             signing_key: String::new(),
             removed_versions: RemovedVersions::Keep,
+            offline: false,
         }
     }
 }
@@ -155,6 +159,9 @@ pub struct Remote {
     pub settings: RemoteSettings,
     /// The place of its content in the cache.
     pub scope: CacheScope,
+    /// Texts of which each index of its type has one, unless it is binary. One that begins with a line break
+    /// also matches at the start. A reply without any does not replace an index.
+    pub index_marks: &'static [&'static str],
     /// Whether the upstream is a container registry.
     pub(crate) is_container: bool,
     /// Whether its clients request every checksum of a file.
@@ -180,6 +187,14 @@ impl Remote {
             remote: self.name.clone(),
             cause: cause.to_string(),
             backpressure: None,
+        }
+    }
+
+    /// Fails if the remote is offline.
+    pub(crate) fn require_online(&self) -> Result<(), UpstreamError> {
+        match self.settings.offline {
+            true => Err(self.failed("the remote is offline")),
+            false => Ok(()),
         }
     }
 
@@ -217,7 +232,9 @@ impl Remote {
                 charged_to: None,
                 domain,
                 keep: Duration::ZERO,
+                origin: None,
             },
+            index_marks: &[],
             is_container: false,
             needs_all_checksums: false,
             has_gzip_indexes: false,

@@ -11,8 +11,8 @@ use platform_db::{DbError, Schema, sql};
 use platform_jobs::Schedule;
 
 use crate::Upstreams;
-use crate::cache::Expire;
 use crate::evict::Evict;
+use crate::expiry::Expire;
 use crate::limits::{EXPIRY_INTERVAL, RECORD_CHECK_INTERVAL};
 use crate::store::SECRET_KIND;
 use crate::versions::ExpireRecords;

@@ -29,6 +29,10 @@ type Storing<'a> = Shared<BoxFuture<'a, Result<(), UpstreamError>>>;
 pub(crate) struct Attempt {
     pub(crate) is_worth_repeating: bool,
     inverts_guess: bool,
+    /// Whether a reply must be a plausible index to replace the stored absence.
+    pub(crate) guards_absence: bool,
+    /// Whether the reply was refused as no such index.
+    pub(crate) is_notice: bool,
 }
 
 fn last_modified(headers: &HeaderMap) -> Option<Timestamp> {
@@ -79,12 +83,13 @@ impl Read {
     ) -> Result<Cached, UpstreamError> {
         let mut headers = transfer.headers.clone();
         let mut body = Decoded::new(self, transfer, attempt.inverts_guess).await?;
+        let is_guarded = self.is_index() && (cached.is_some() || attempt.guards_absence);
         let (start, is_all) = match headers.remove(self.fetch.header) {
             Some(value) => {
                 headers.clear();
                 (Bytes::copy_from_slice(value.as_bytes()), true)
             }
-            None => self.buffer(&mut body).await?,
+            None => self.buffer(&mut body, is_guarded).await?,
         };
         let (content_type, modified) = (
             text(&headers, header::CONTENT_TYPE),
@@ -92,6 +97,12 @@ impl Read {
         );
         if self.is_stray_page(&content_type, &start, cached) {
             return Err(self.remote.failed("it sent a web page instead of the file"));
+        }
+        if is_guarded && is_all && self.is_notice(&start, cached).await? {
+            attempt.is_notice = true;
+            return Err(self
+                .remote
+                .failed("it sent something else instead of the index"));
         }
         let length = if is_all {
             Some(start.len() as u64)
@@ -204,9 +215,13 @@ impl Read {
         entry
     }
 
-    /// Reads a small, quick body into memory, so that its failure can be an error response. Returns the
-    /// bytes, and whether they are all.
-    async fn buffer(&self, body: &mut Decoded<'_, '_>) -> Result<(Bytes, bool), UpstreamError> {
+    /// Reads a small body into memory, so that its failure can be an error response. It must also be quick,
+    /// unless `is_patient`. Returns the bytes, and whether they are all.
+    async fn buffer(
+        &self,
+        body: &mut Decoded<'_, '_>,
+        is_patient: bool,
+    ) -> Result<(Bytes, bool), UpstreamError> {
         let limit = self.upstreams.registry.config.max_file_bytes;
         if body.length.is_some_and(|length| length > limit) {
             return Err(self.remote.failed(BlobError::TooLarge { limit }));
@@ -217,7 +232,7 @@ impl Read {
                 return Ok((start.into(), true));
             };
             start.extend_from_slice(&chunk);
-            if self.now() > deadline && body.length != Some(start.len() as u64) {
+            if !is_patient && self.now() > deadline && body.length != Some(start.len() as u64) {
                 break;
             }
         }

@@ -33,6 +33,9 @@ pub struct Fetch {
     pub hides_missing: bool,
     /// Whether cached content is returned although the upstream has removed it.
     pub keeps_removed: bool,
+    /// Whether it is known to have one of the remote's [marks](Remote::index_marks), so that a reply without
+    /// one does not replace a stored absence either.
+    pub is_marked: bool,
     /// The version that the content belongs to, which is stored together with it.
     pub record: Option<std::sync::Arc<crate::VersionRecord>>,
 }
@@ -49,6 +52,7 @@ impl Fetch {
             key: String::new(),
             hides_missing: false,
             keeps_removed: false,
+            is_marked: false,
             record: None,
         }
     }

@@ -52,11 +52,13 @@ impl Upstreams {
 }
 
 impl Read {
-    /// Builds the request, which is conditional if there is a cached copy.
+    /// Builds the request, which is conditional if there is a cached copy. Every exchange with an upstream
+    /// starts here, so this fails for an offline remote.
     pub(crate) async fn request(
         &self,
         cached: Option<&Cached>,
     ) -> Result<HttpRequest, UpstreamError> {
+        self.remote.require_online()?;
         let mut request = HttpRequest::new(Method::GET, self.url.clone());
         request.timeout = Some(DOWNLOAD_TIMEOUT);
         request.max_redirects = MAX_REDIRECTS;
@@ -203,6 +205,12 @@ impl Read {
             upstreams.down.insert(host, self.now().plus(FAILURE_PAUSE));
         }
         Err(error)
+    }
+
+    /// Whether a recent `GET` at this read's host has failed in spite of its retries.
+    pub(crate) fn is_host_down(&self) -> bool {
+        let (host, _) = self.pause_keys(&HttpRequest::new(Method::GET, self.url.clone()));
+        self.upstreams.down.get(&host) > Some(self.now())
     }
 
     /// Waits before another attempt, or returns false if there is to be none.

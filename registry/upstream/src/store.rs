@@ -43,7 +43,7 @@ fn select(filter: Statement) -> SqlBuilder {
          CASE WHEN u.visibility = 'private' THEN 'private' \
          WHEN u.visibility <> 'public' AND g.visibility = 'public' THEN 'internal' \
          ELSE g.visibility END AS visibility, \
-         CASE WHEN g.default_type IS NULL THEN 0 ELSE 1 END AS is_default, g.settings, g.updated \
+         CASE WHEN g.default_type IS NULL THEN 0 ELSE 1 END AS is_default, g.settings, g.updated, g.origin \
          FROM registry_registries g JOIN users u ON u.id = g.owner_id WHERE {USER_IS_LISTED} AND"
     )));
     query.push(filter);
@@ -133,6 +133,10 @@ impl Upstreams {
                 replay: replay.clone(),
                 name: member.name,
                 updated: member.updated,
+                index_marks: match member.package_type.as_str() {
+                    "container" => crate::plausible::CONTAINER_MARKS,
+                    _ => &[],
+                },
                 is_container: member.package_type == "container",
                 needs_all_checksums: member.package_type == "maven",
                 has_gzip_indexes: member.package_type == "hex",
@@ -141,6 +145,7 @@ impl Upstreams {
                     charged_to: Some(member.owner_id),
                     domain: self.registry.state.dedup_domain(&member.owner),
                     keep: Duration::from_secs(u64::from(settings.keep_unused_days) * 86_400),
+                    origin: member.origin,
                 },
                 owner: member.owner,
                 settings,

@@ -51,6 +51,10 @@ impl Format for Helm {
         version::parse(version).is_some_and(|it| !it.pre.is_empty())
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &["\nentries:", r#""entries""#]
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

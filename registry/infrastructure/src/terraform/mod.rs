@@ -93,6 +93,21 @@ impl Format for Terraform {
         }
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[
+            r#".v1""#,
+            r#""modules""#,
+            r#""versions""#,
+            r#""shasum""#,
+            ".zip",
+        ]
+    }
+
+    fn is_installable(&self, files: &[&str]) -> bool {
+        // A module's `download` holds only the address of its archive.
+        files.iter().any(|it| *it != "download")
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

@@ -84,6 +84,20 @@ impl Format for Cargo {
         )
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[r#""cksum""#, r#""dl""#]
+    }
+
+    fn resolved_series(&self, version: &str) -> Option<String> {
+        // A lock file has the dependencies of all platforms, in each incompatible version that is required.
+        let version = semver::Version::parse(version).ok()?;
+        Some(match (version.major, version.minor) {
+            (0, 0) => format!("0.0.{}", version.patch),
+            (0, minor) => format!("0.{minor}"),
+            (major, _) => major.to_string(),
+        })
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

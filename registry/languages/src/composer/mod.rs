@@ -68,6 +68,15 @@ impl Format for Composer {
         Some(&Self)
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[r#""packages""#, r#""metadata-url""#]
+    }
+
+    fn resolved_series(&self, _: &str) -> Option<String> {
+        // Composer resolves metapackages, and development dependencies in spite of `--no-dev`.
+        Some(String::new())
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

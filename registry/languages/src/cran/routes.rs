@@ -31,7 +31,16 @@ pub(super) async fn handle(context: &Context) -> Result<Response> {
 }
 
 async fn serve(context: &Context, directory: &str, file: &str) -> Result<Response> {
-    if matches!(file, "PACKAGES" | "PACKAGES.gz" | "PACKAGES.rds") && !context.is_mirror() {
+    if matches!(file, "PACKAGES" | "PACKAGES.gz" | "PACKAGES.rds") {
+        if context.is_mirror() {
+            // The upstream's own index also lists what is not cached.
+            let copy = context
+                .mirror(Freshness::Revalidate, Checksums::default())
+                .await;
+            if !context.is_mirror_in_outage().await {
+                return copy;
+            }
+        }
         let own = directory.to_owned();
         let render = context.catalog_file((directory, ""), file, move |catalog, _| {
             index::render(catalog, &own)

@@ -47,6 +47,10 @@ impl Format for Pub {
         Some(VersionState::Yanked)
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[r#""versions""#, r#""advisories""#]
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

@@ -101,6 +101,10 @@ impl Format for Hex {
         Some((name.to_owned(), version.to_owned()))
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &["-----BEGIN"]
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         match &context.path()[..] {
             ["api", path @ ..] => api::handle(context, path).await,

@@ -51,6 +51,10 @@ impl Format for LuaRocks {
         path == ["api", "tool_version"]
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &["repository =", "repository="]
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

@@ -73,6 +73,15 @@ impl Format for Npm {
         Some(&Self)
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[
+            r#""versions""#,
+            r#""unpublished""#,
+            r#""keys""#,
+            r#""attestations""#,
+        ]
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

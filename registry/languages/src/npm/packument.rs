@@ -116,7 +116,9 @@ fn restrictions(package: &Package) -> Option<Value> {
     let refused = || (package.releases.iter()).filter(|it| it.is_yanked() && !package.is_local(it));
     let manifest = |it: &Release| json!({"name": package.name, "version": it.version});
     let versions = BTreeMap::from_iter(refused().map(|it| (&it.version, manifest(it))));
-    let message = Vec::from_iter(refused().map(deprecation)).join("\n");
+    let mut reasons = Vec::from_iter(refused().map(deprecation));
+    reasons.dedup();
+    let message = reasons.join("\n");
     (!versions.is_empty()).then(|| json!({"message": message, "versions": versions}))
 }
 

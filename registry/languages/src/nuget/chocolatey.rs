@@ -100,6 +100,10 @@ impl Format for Chocolatey {
         Some(VersionState::Yanked)
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &["<feed"]
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         match (context.method(), below_feed(&context.path())) {
             ("PUT", [] | ["package"]) => publish(context).await,

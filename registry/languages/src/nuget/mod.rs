@@ -79,6 +79,10 @@ impl Format for NuGet {
         Some(&Self)
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[r#""resources""#, r#""items""#, "<feed"]
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         match (context.method(), &context.path()[..]) {
             ("GET", ["index.json"]) => {

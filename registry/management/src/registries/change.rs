@@ -70,6 +70,7 @@ impl RegistryOptions {
                 "skip_when_down",
                 self.skip_when_down.is_some(),
             ),
+            (Kind::Remote, "offline", self.offline.is_some()),
             (Kind::Virtual, "owners", self.owners.is_some()),
             (Kind::Virtual, "remotes", self.remotes.is_some()),
             (Kind::Virtual, "allow", self.allow.is_some()),
@@ -118,6 +119,7 @@ impl RegistryOptions {
                 .unwrap_or(old.denied_means_missing),
             access_check_path: self.access_check_path.unwrap_or(old.access_check_path),
             skip_when_down: self.skip_when_down.unwrap_or(old.skip_when_down),
+            offline: self.offline.unwrap_or(old.offline),
             signing_key: self.signing_key.unwrap_or(old.signing_key),
             removed_versions: self.removed_versions.unwrap_or(old.removed_versions),
             ..old

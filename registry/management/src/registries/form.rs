@@ -41,6 +41,7 @@ pub(super) struct RegistryForm {
     denied_means_missing: bool,
     access_check_path: Option<String>,
     skip_when_down: bool,
+    offline: bool,
     signing_key: Option<String>,
     removed_versions: Option<RemovedVersions>,
     owners: Option<String>,
@@ -81,6 +82,7 @@ impl From<RegistryOptions> for RegistryForm {
             denied_means_missing: options.denied_means_missing.unwrap_or_default(),
             access_check_path: options.access_check_path,
             skip_when_down: options.skip_when_down.unwrap_or_default(),
+            offline: options.offline.unwrap_or_default(),
             signing_key: options.signing_key,
             removed_versions: options.removed_versions,
             owners: list(options.owners, " "),
@@ -154,6 +156,7 @@ impl RegistryForm {
                 denied_means_missing: Some(self.denied_means_missing),
                 access_check_path: Some(text(&self.access_check_path)),
                 skip_when_down: Some(self.skip_when_down),
+                offline: Some(self.offline),
                 signing_key: Some(text(&self.signing_key)),
                 removed_versions: self.removed_versions,
                 ..common
@@ -270,6 +273,9 @@ impl RegistryForm {
         let skip = skip.hint(
             "Only for a public upstream: a later remote may then serve merged names in its place.",
         );
+        let offline = Field::checkbox("offline", "Offline", self.offline);
+        let offline =
+            offline.hint("Send no requests, keep all cached content, and list only that.");
         form.field(filled(response, &self.response_timeout_seconds))
             .field(filled(
                 idle.hint("20 if empty."),
@@ -278,6 +284,7 @@ impl RegistryForm {
             .field(denied)
             .field(filled(check.hint(hint), &self.access_check_path))
             .field(skip)
+            .field(offline)
     }
 
     fn virtual_fields(&self, form: Form, subject: Subject<'_>) -> Form {

@@ -75,6 +75,8 @@ pub(super) struct RegistryOptions {
     pub(super) access_check_path: Option<String>,
     /// Remote: whether later remotes may serve new merged names while it fails. Set it only for a public upstream.
     pub(super) skip_when_down: Option<bool>,
+    /// Remote: whether it sends no request, expires nothing and lists only what it has.
+    pub(super) offline: Option<bool>,
     /// Remote: the public key that must have signed the indexes: OpenPGP, or RSA in PEM for Hex and Alpine.
     pub(super) signing_key: Option<String>,
     /// Remote: `keep`, `list` or `drop` the cached versions that the upstream removes.
@@ -240,6 +242,7 @@ impl Registries {
                     denied_means_missing: Some(settings.denied_means_missing),
                     access_check_path: Some(settings.access_check_path),
                     skip_when_down: Some(settings.skip_when_down),
+                    offline: Some(settings.offline),
                     signing_key: Some(settings.signing_key),
                     removed_versions: Some(settings.removed_versions),
                     ..RegistryOptions::default()

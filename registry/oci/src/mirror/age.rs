@@ -14,6 +14,11 @@ use crate::error::{Code, OciError};
 use crate::limits::{MAX_DATED_ENTRIES, MAX_TAG_HISTORY};
 use crate::name::Reference;
 
+/// Returns the key of the record of a time at which a manifest is known to have existed.
+pub(super) fn listed_key(digest: &Digest) -> String {
+    format!("listed {digest}")
+}
+
 impl RemoteImage<'_> {
     /// Returns `current` if it existed at `cutoff`, or else the tag's last manifest that did.
     pub(super) async fn old_enough(
@@ -57,16 +62,21 @@ impl RemoteImage<'_> {
     }
 
     /// Whether a manifest existed at `cutoff`. If so, the entries of an index get its date.
-    async fn admit(&self, manifest: &RemoteManifest, cutoff: Timestamp) -> Result<bool, OciError> {
-        let key = |digest: &Digest| format!("listed {digest}");
+    pub(super) async fn admit(
+        &self,
+        manifest: &RemoteManifest,
+        cutoff: Timestamp,
+    ) -> Result<bool, OciError> {
         let own = manifest.entry.existed();
-        let listed = self.load::<Timestamp>(&key(&manifest.digest)).await?;
+        let listed = self
+            .load::<Timestamp>(&listed_key(&manifest.digest))
+            .await?;
         let existed = listed.map_or(own, |listed| listed.min(own));
         if existed > cutoff {
             return Ok(false);
         }
         for entry in manifest.parsed.manifests.iter().take(MAX_DATED_ENTRIES) {
-            let key = key(&entry.digest);
+            let key = listed_key(&entry.digest);
             let listed = self.load::<Timestamp>(&key).await?;
             if listed.is_none_or(|listed| listed > existed) {
                 self.save(&key, &existed).await?;

@@ -7,6 +7,7 @@
 mod age;
 mod firewall;
 mod merge;
+mod outage;
 mod remote;
 mod versions;
 

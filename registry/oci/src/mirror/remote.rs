@@ -102,7 +102,10 @@ impl<'a> RemoteImage<'a> {
             keeps_removed: self.remote.keeps_removed(),
             ..self.tags_request(None)
         };
-        Ok(self.read_tags(&fetch).await?.is_some())
+        let upstreams = &self.context.upstreams;
+        Ok(self.read_tags(&fetch).await?.is_some()
+            || self.remote.settings.offline
+                && upstreams.has_served(self.remote, &self.name, None).await?)
     }
 
     /// Responds to a pull. `None` means that the upstream does not have the content.
@@ -154,10 +157,17 @@ impl<'a> RemoteImage<'a> {
         let is_removed = manifest.is_removed;
         // Clients ask for a signature only once they have the image, so it would always be too new.
         let has_subject = matches!(reference, Reference::Tag(tag) if tag_subject(tag).is_some());
-        if let Some(cutoff) = policy.cutoff_of(&self.name, now)
+        let cutoff = policy.cutoff_of(&self.name, now);
+        if let Some(cutoff) = cutoff
             && !(has_subject && archive_layers(self, &manifest.parsed).await?.is_empty())
         {
             manifest = self.old_enough(reference, manifest, cutoff, policy).await?;
+        }
+        let allowed = manifest.digest;
+        if let Reference::Tag(tag) = reference
+            && self.context.upstreams.is_unavailable(self.remote).await
+        {
+            manifest = Box::pin(self.most_complete(tag, manifest, cutoff)).await?;
         }
         Box::pin(self.check_manifest(reference, &manifest)).await?;
         let (blob, digest) = (&manifest.entry.blob, manifest.digest.to_string());
@@ -170,7 +180,12 @@ impl<'a> RemoteImage<'a> {
             (response.headers_mut()).insert(REMOVED_HEADER, HeaderValue::from_static("true"));
         }
         if manifest.digest != current {
-            let warning = "299 - \"The tag has a newer image that is below the minimum age\"";
+            let warning = match manifest.digest == allowed {
+                true => "299 - \"The tag has a newer image that is below the minimum age\"",
+                false => {
+                    "299 - \"The tag has a newer image that is not cached, and the upstream is unavailable\""
+                }
+            };
             (response.headers_mut()).insert(header::WARNING, HeaderValue::from_static(warning));
         }
         Ok(Some(response))
@@ -245,6 +260,7 @@ impl<'a> RemoteImage<'a> {
             if all.len() == before {
                 let denials = self.context.upstreams.denials(self.remote).await?;
                 all.retain(|tag| self.denial(&denials, tag).is_none());
+                self.keep_cached_tags(&mut all).await?;
                 return Ok(Some(all));
             }
             if all.len() > MAX_UPSTREAM_TAGS {

@@ -125,7 +125,13 @@ impl<'a> Proxied<'a> {
             self.version.check_age(&what, oldest.time)?;
         }
         revisions.retain(|it| self.version.check_age(&what, it.time).is_ok());
+        let cached = match self.version.is_in_outage().await {
+            true => self.downloaded().await?,
+            false => Vec::new(),
+        };
         for revision in &mut revisions {
+            revision.is_withdrawn |=
+                !cached.is_empty() && cached.iter().all(|it| it.0 != revision.id);
             revision.is_withdrawn |= self.denial(&revision.id).await?.is_some();
         }
         Ok(revisions)

@@ -80,7 +80,13 @@ pub(super) async fn fetch_catalog(upstream: &Upstream, key: &str) -> Result<Vec<
     let Some(release) = fetch_release(upstream, suite).await? else {
         return Ok(Vec::new());
     };
-    let terms = to_metadata(&check_release(&release, suite, upstream.now().seconds())?)?;
+    // An offline remote can get no newer file. Its expiry is passed on, so the client decides.
+    let now = if upstream.is_offline() {
+        0
+    } else {
+        upstream.now().seconds()
+    };
+    let terms = to_metadata(&check_release(&release, suite, now)?)?;
     let (mut packages, mut budget) = (Collector::default(), MAX_SECTION_BYTES);
     for index in select_indexes(&release, &section)? {
         let path = upstream_location(&format!("dists/{suite}/{}", index.path));

@@ -84,10 +84,15 @@ pub(super) async fn serve(context: &Context, directory: &[&str]) -> Result<Respo
         for (url, page) in context.upstream_directories().await? {
             let links = context.blocking(move || links(&url, &page)).await?;
             let names = Vec::from_iter(links.iter().map(|(name, _)| name.clone()));
-            let denied = context
-                .denied_versions(&directory.join("/"), &names)
-                .await?;
-            for (name, is_directory) in links.into_iter().filter(|it| !denied.contains(&it.0)) {
+            let parent = directory.join("/");
+            let mut hidden = context.denied_versions(&parent, &names).await?;
+            // A directory without a digit is taken for a part of other packages' names.
+            let versions = links
+                .iter()
+                .filter(|it| it.1 && it.0.contains(char::is_numeric));
+            let versions = Vec::from_iter(versions.map(|it| it.0.clone()));
+            hidden.extend(context.uncached_versions(&parent, &versions).await?);
+            for (name, is_directory) in links.into_iter().filter(|it| !hidden.contains(&it.0)) {
                 let package = version.as_ref().map_or(&name, |(package, _)| package);
                 if is_directory || has_upstream_files && context.allows_upstream(package) {
                     entries.entry((name, is_directory)).or_default();

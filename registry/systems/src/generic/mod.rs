@@ -48,6 +48,10 @@ impl Format for Generic {
             .map(|it| (it.name, it.version.to_owned()))
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &["Index of", "Directory listing", r#""../""#]
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

@@ -59,6 +59,15 @@ impl Format for Homebrew {
         }
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[
+            r#""payload""#,
+            r#""versions""#,
+            r#""version""#,
+            "refs/heads/",
+        ]
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }

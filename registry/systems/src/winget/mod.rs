@@ -55,6 +55,10 @@ impl Format for Winget {
         Some(CUSTOM_HEADER)
     }
 
+    fn index_marks(&self) -> &'static [&'static str] {
+        &[r#""Data""#]
+    }
+
     async fn handle(&self, context: &Context) -> Result<Response> {
         routes::handle(context).await
     }
