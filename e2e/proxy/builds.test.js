@@ -48,13 +48,26 @@ for (const name of process.env.E2E_CLIENTS?.match(/\S+/g) ?? Object.keys(clients
       await release('1.0.0');
       await build('1.0.0');
     });
+    await t.test('builds without a lock file while a newer version is not cached, in an outage and offline', async () => {
+      upstream.mode = 'healthy';
+      await build(undefined, '1.0.0');
+      await release('1.0.1');
+      assert.equal((await fetch(client.index(registry))).status, 200);
+      upstream.stop();
+      await build(undefined, '1.0.0');
+      await upstream.restart();
+      await server.api('PATCH', `${REGISTRIES}/public`, { offline: true });
+      await build(undefined, '1.0.0');
+      await server.api('PATCH', `${REGISTRIES}/public`, { offline: false });
+      await build(undefined, '1.0.1');
+    });
     await t.test('builds with a new version while each first request fails', async () => {
       await release('1.1.0');
       upstream.mode = 'flaky';
       await build('1.1.0');
       assert.ok(upstream.failed.size >= 2, 'the upstream was not asked');
     });
-    await t.test('builds with an allowed version while the newest is refused', async () => {
+    await t.test('builds with an allowed version while the newest is refused', { skip: client.lacksFirewall }, async () => {
       upstream.mode = 'healthy';
       await release('1.2.0', 'AGPL-3.0-only');
       await refuse(server, client, '1.2.0');

@@ -1,7 +1,7 @@
 // For each client: `release` puts a version of a library on the upstream, and `build` uses that version through
 // `registry` and returns the version that the result reports. Retries are switched off where the client has a setting.
 // Without a version, `build` asks for a range. `advised` names the library in an advisory, and `refusal` matches the
-// error of a client that does not print the firewall's reason.
+// error of a client that does not print the firewall's reason. `index` returns the address that lists the versions.
 
 import { createHash, randomBytes } from 'node:crypto';
 import fs from 'node:fs';
@@ -33,6 +33,7 @@ async function releaseJar({ upstream, work, version, releases }) {
 /** Maven's compiler plugin and its dependencies come through the registry too. */
 export const maven = {
   type: 'maven',
+  index: (registry) => `${registry}/org/example/lib/maven-metadata.xml`,
   advised: { ecosystem: 'Maven', name: 'org.example:lib' },
   release(context) {
     const plugins = process.env.E2E_MAVEN_PLUGINS;
@@ -55,6 +56,7 @@ export const maven = {
 
 export const gradle = {
   type: 'maven',
+  index: (registry) => `${registry}/org/example/lib/maven-metadata.xml`,
   advised: { ecosystem: 'Maven', name: 'org.example:lib' },
   release: releaseJar,
   build({ work, registry, version = '[1.0,2.0)' }) {
@@ -71,6 +73,7 @@ export const gradle = {
 
 export const npm = {
   type: 'npm',
+  index: (registry) => `${registry}/lib`,
   advised: { ecosystem: 'npm', name: 'lib' },
   async release({ upstream, work, version, releases }) {
     const manifest = { name: 'lib', version };
@@ -90,6 +93,7 @@ export const npm = {
 
 export const uv = {
   type: 'pypi',
+  index: (registry) => `${registry}/simple/lib/`,
   advised: { ecosystem: 'PyPI', name: 'lib' },
   upstreamPath: '/simple',
   async release({ upstream, work, version, releases }) {
@@ -112,8 +116,17 @@ export const uv = {
   },
 };
 
+export const pip = {
+  ...uv,
+  build({ work, registry, version = '1.*' }) {
+    return work.run(`pip3 install -q --isolated --disable-pip-version-check --retries 0 --target site --index-url ${registry}/simple 'lib==${version}'
+      PYTHONPATH=site python3 -c 'import lib'`);
+  },
+};
+
 export const go = {
   type: 'go',
+  index: (registry) => `${registry}/example.org/lib/@v/list`,
   advised: { ecosystem: 'Go', name: 'example.org/lib' },
   async release({ upstream, work, version, releases }) {
     const [root, stem, module] = [`example.org/lib@v${version}`, `/example.org/lib/@v/v${version}`, 'module example.org/lib\n'];
@@ -137,6 +150,7 @@ const cargoLocks = new Map();
 
 export const cargo = {
   type: 'cargo',
+  index: (registry) => `${registry}/3/l/lib`,
   advised: { ecosystem: 'crates.io', name: 'lib' },
   refusal: /1\.2\.0 is yanked/,
   async release({ upstream, work, version, releases }) {
@@ -168,6 +182,7 @@ export const cargo = {
 /** apt has a root directory of its own, and the package is unpacked there. */
 export const apt = {
   type: 'debian',
+  index: (registry) => `${registry}/dists/stable/InRelease`,
   advised: { ecosystem: 'Debian:12', name: 'lib' },
   distribution: 'debian 12',
   refusal: /Version '1\.2\.0' for 'lib' was not found/,
@@ -200,11 +215,29 @@ export const apt = {
   },
 };
 
-const imageName = (registry, version) => `${registry.replace('http://', '').replace('/api/registries', '')}/team/lib:${version}`;
+export const helm = {
+  type: 'helm',
+  index: (registry) => `${registry}/index.yaml`,
+  lacksFirewall: true,
+  async release({ upstream, work, version, releases }) {
+    const [chart, file] = [{ apiVersion: 'v2', name: 'lib', version }, `lib-${version}.tgz`];
+    work.write({ 'lib/Chart.yaml': JSON.stringify(chart), 'lib/version': version, 'lib/padding': padding() });
+    await work.run(`tar czf ${file} lib`);
+    upstream.putPackage(`/${file}`, work.read(file));
+    releases.push({ ...chart, urls: [file], digest: hash('sha256', work.read(file)) });
+    upstream.put('/index.yaml', JSON.stringify({ apiVersion: 'v1', entries: { lib: releases } }));
+  },
+  build({ work, registry, version = '^1' }) {
+    return work.run(`helm pull lib --repo ${registry} --version '${version}' --untar >&2; cat lib/version`);
+  },
+};
+
+const imageName = (registry, version = 'stable') => `${registry.replace('http://', '').replace('/api/registries', '')}/team/lib:${version}`;
 
 /** A daemon of its own pulls and unpacks the image. */
 export const containerd = {
   type: 'container',
+  index: (registry) => `${registry.replace('/api/registries', '/v2')}/team/lib/manifests/stable`,
   async release({ upstream, work, version, license }) {
     const digest = (bytes) => `sha256:${hash('sha256', bytes)}`;
     const describe = (kind, bytes) => ({ mediaType: `application/vnd.oci.image.${kind}`, digest: digest(bytes), size: bytes.length });
@@ -218,7 +251,7 @@ export const containerd = {
     const manifest = JSON.stringify({ schemaVersion: 2, mediaType, config: describe('config.v1+json', config), layers });
     upstream.putPackage(`/v2/team/lib/blobs/${digest(layer)}`, layer);
     upstream.put(`/v2/team/lib/blobs/${digest(config)}`, config);
-    for (const reference of [version, digest(manifest)]) {
+    for (const reference of [version, 'stable', digest(manifest)]) {
       upstream.put(`/v2/team/lib/manifests/${reference}`, manifest, { 'content-type': mediaType, 'docker-content-digest': digest(manifest) });
     }
   },
@@ -234,6 +267,7 @@ export const containerd = {
 
 export const skopeo = {
   type: 'container',
+  index: containerd.index,
   release: containerd.release,
   build({ work, registry, version }) {
     return work.run(`skopeo --insecure-policy copy -q --src-tls-verify=false docker://${imageName(registry, version)} dir:image

@@ -6,9 +6,15 @@ use std::process::Command;
 
 use crate::{build, setup, tools};
 
-const CONDA: &[&str] = &["maven=3.9.16", "gradle=9.3.1", "uv=0.12.21"];
+const CONDA: &[&str] = &[
+    "maven=3.9.16",
+    "gradle=9.3.1",
+    "uv=0.12.21",
+    "kubernetes-helm=4.2.0",
+];
 const DEBIAN: &[(&str, &str)] = &[
     ("containerd", "/usr/bin/containerd"),
+    ("python3-pip", "/usr/bin/pip3"),
     ("iproute2", "/usr/bin/ip"),
     ("default-jre-headless", "/usr/bin/java"),
 ];

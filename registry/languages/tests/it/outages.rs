@@ -1,5 +1,8 @@
-//! Replayed absences, content that is found by its digest, and addresses of other servers.
+//! Replayed absences, offline remotes, content that is found by its digest, and addresses of other servers.
 
+use std::time::Duration;
+
+use platform_testkit::Request;
 use registry_protocol::Upload;
 use registry_testkit::harness::upstream::StaticUpstream;
 use registry_testkit::harness::{Harness, expect};
@@ -142,4 +145,92 @@ async fn npm_keys_and_attestations_are_relayed_and_survive_an_outage() {
         );
         assert_eq!(h.get(&path).await.text(), "[1]");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_outage_hides_uncached_files_but_their_download_is_still_tried() {
+    let ((h, clock), upstream) = (
+        Harness::start_with_manual_clock(crate::registry_languages::ALL).await,
+        StaticUpstream::start().await,
+    );
+    let settings = RemoteSettings {
+        url: upstream.url.clone(),
+        ..RemoteSettings::default()
+    };
+    h.create_registry("all", "pypi", Settings::Remote(settings))
+        .await;
+    let wheels = ["lib-1-cp314-none-any.whl", "lib-1-cp315-none-any.whl"];
+    upstream.put(
+        "/lib/",
+        wheels.map(|it| format!("<a href='/{it}'>")).concat(),
+    );
+    for wheel in wheels {
+        upstream.put(&format!("/{wheel}"), wheel);
+    }
+    let listed = async || {
+        let index = expect(200, h.get(&format!("{ALL}/simple/lib/")).await).text();
+        wheels.map(|it| index.contains(it))
+    };
+    let [first, second] = wheels.map(|it| format!("{ALL}/files/lib/1/{it}"));
+    expect(200, h.get(&first).await);
+    upstream.set_down(true);
+    clock.advance(Duration::from_secs(600));
+    assert_eq!(listed().await, [true, false]);
+    upstream.set_down(false);
+    assert_eq!(expect(200, h.get(&second).await).text(), wheels[1]);
+    assert_eq!(listed().await, [true, true]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_offline_remote_expires_nothing_and_sends_no_search_or_audit() {
+    let ((h, clock), upstream) = (
+        Harness::start_with_manual_clock(crate::registry_languages::ALL).await,
+        StaticUpstream::start().await,
+    );
+    let set_offline = async |offline: bool| {
+        let settings = RemoteSettings {
+            url: upstream.url.clone(),
+            offline,
+            ..RemoteSettings::default()
+        };
+        h.create_registry("all", "npm", Settings::Remote(settings))
+            .await;
+    };
+    let stored_after_a_year = async || {
+        h.forge.run_jobs().await;
+        clock.advance(Duration::from_secs(365 * 24 * 3600));
+        h.forge.run_jobs().await;
+        [
+            h.count("registry_cache").await,
+            h.count("registry_absences").await,
+        ]
+    };
+    set_offline(false).await;
+    offer(&upstream, "lib", "1.0.0");
+    offer(&upstream, "viewed", "1.0.0");
+    for (path, status) in [
+        ("lib/-/lib-1.0.0.tgz", 200),
+        ("viewed", 200),
+        ("absent", 404),
+    ] {
+        expect(status, h.get(&format!("{ALL}/{path}")).await);
+    }
+    upstream.take_requests();
+
+    set_offline(true).await;
+    assert_eq!(stored_after_a_year().await, [3, 1]);
+    let get = async |path: &str| h.forge.get(&format!("{ALL}/{path}")).await;
+    expect(200, get("lib/-/lib-1.0.0.tgz").await);
+    assert_eq!(get("viewed").await.json()["versions"], json!({}));
+    assert!(expect(404, get("new").await).text().contains("offline"));
+    get("-/v1/search?text=lib").await;
+    let audit = Request::new("POST", &format!("{ALL}/-/npm/v1/security/advisories/bulk"));
+    expect(
+        405,
+        h.forge.send(audit.json(&json!({"lib": ["1.0.0"]}))).await,
+    );
+    assert!(upstream.take_requests().is_empty());
+
+    set_offline(false).await;
+    assert_eq!(stored_after_a_year().await, [0, 0]);
 }

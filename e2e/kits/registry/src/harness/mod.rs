@@ -223,7 +223,7 @@ impl Harness {
         assert!(response.status < 300, "{}", response.text());
     }
 
-    /// Creates a public remote or virtual registry of alice at `/api/registries/alice/{name}`.
+    /// Creates or replaces a public remote or virtual registry of alice at `/api/registries/alice/{name}`.
     #[boxed::future]
     pub async fn create_registry(
         &self,
@@ -245,9 +245,10 @@ impl Harness {
             settings,
             password: None,
         };
+        let existing = self.server.upstreams.find("alice", name).await.unwrap();
         self.server
             .upstreams
-            .save(&access, None, definition)
+            .save(&access, existing.as_ref(), definition)
             .await
             .unwrap()
     }

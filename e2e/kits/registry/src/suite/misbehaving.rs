@@ -16,7 +16,11 @@ use super::local::{WORD, offered};
 use crate::harness::{Harness, base, expect};
 
 #[derive(Clone, Copy, Debug)]
-enum Habit {
+pub(super) enum Habit {
+    /// Passes responses on as they are.
+    Healthy,
+    /// Sends this response to every request.
+    Replying(&'static str),
     /// Fails the first request for each path in one of three ways, cuts the body of the second, and
     /// says 403 for what it lacks.
     Flaky,
@@ -87,7 +91,8 @@ fn distort(habit: Habit, count: usize, response: Response) -> Vec<u8> {
     [head.into_bytes(), body].concat()
 }
 
-async fn relay(listener: TcpListener, upstream: SocketAddr, habit: Habit) {
+/// Relays requests. `habit` is called once for each.
+pub(super) async fn relay(listener: TcpListener, upstream: SocketAddr, habit: impl Fn() -> Habit) {
     let (host, mut counts) = (listener.local_addr().unwrap().to_string(), HashMap::new());
     while let Ok((mut stream, _)) = listener.accept().await {
         let head = read_head(&mut stream).await;
@@ -104,7 +109,9 @@ async fn relay(listener: TcpListener, upstream: SocketAddr, habit: Habit) {
             .entry(path.to_owned())
             .and_modify(|it| *it += 1)
             .or_insert(1);
+        let habit = habit();
         let bytes = match habit {
+            Habit::Replying(response) => response.into(),
             Habit::Flaky if count == 1 => FAILURES[counts.len() % FAILURES.len()].into(),
             _ => distort(habit, count, request.send(upstream).await),
         };
@@ -130,7 +137,7 @@ pub(super) async fn assert_habits_are_hidden<F: Fixture>(
             signing_key: key.clone(),
             ..RemoteSettings::default()
         };
-        let proxy = tokio::spawn(relay(listener, upstream.forge.address, habit));
+        let proxy = tokio::spawn(relay(listener, upstream.forge.address, move || habit));
         let name = format!("{habit:?}").to_lowercase();
         h.create_registry(&name, F::TYPE, Settings::Remote(settings))
             .await;
@@ -165,7 +172,7 @@ pub async fn assert_file_survives_habits(
             url: url.replace(upstream, &listener.local_addr().unwrap().to_string()),
             ..RemoteSettings::default()
         };
-        let proxy = tokio::spawn(relay(listener, upstream.parse().unwrap(), habit));
+        let proxy = tokio::spawn(relay(listener, upstream.parse().unwrap(), move || habit));
         let name = format!("{habit:?}").to_lowercase();
         h.create_registry(&name, package_type, Settings::Remote(settings))
             .await;

@@ -6,6 +6,7 @@ mod outage;
 pub mod regions;
 pub mod remote;
 pub mod space;
+mod steering;
 pub mod versions;
 
 use platform_testkit::{Request, Response};

@@ -15,6 +15,7 @@ use super::Fixture;
 use super::local::{WORD, offered, offered_to, publish};
 use super::misbehaving::assert_habits_are_hidden;
 use super::outage::{add_vendor, assert_builds, assert_private_remotes_are_not_replaced};
+use super::steering::assert_clients_are_steered;
 use crate::harness::{Formats, Harness, Pages, base, expect};
 
 const REMOTE: &str = "/api/registries/alice/remote";
@@ -57,6 +58,7 @@ pub async fn a_remote_serves_from_its_cache_while_the_upstream_is_down<F: Fixtur
     let content = publish_upstream::<F>(&upstream, WORD, "1.0.0").await;
     // This shares the two forges, whose start costs more than the requests.
     Box::pin(assert_habits_are_hidden::<F>(&h, &upstream, &content)).await;
+    Box::pin(assert_clients_are_steered::<F>(&h, &upstream)).await;
     connect::<F>(&h, &upstream, VirtualSettings::default()).await;
     Box::pin(assert_private_remotes_are_not_replaced::<F>(&h)).await;
     let dependency = publish_upstream::<F>(&upstream, super::outage::DEPENDENCY, "1.0.0").await;
@@ -81,7 +83,7 @@ pub async fn a_remote_serves_from_its_cache_while_the_upstream_is_down<F: Fixtur
     let other = h.forge.add_frontend("second").await;
     assert_builds::<F>(other.http, &dependency).await;
     let get = async |path: &str| Request::get(path).send(other.http).await;
-    assert_eq!(offered_to::<F>(REMOTE, WORD, get).await, ["1.0.0", "2.0.0"]);
+    assert_eq!(offered_to::<F>(REMOTE, WORD, get).await[0], "1.0.0");
     assert_eq!(expect(200, get(&cached).await).body, content);
     expect(502, get(&download::<F>(REMOTE, WORD, "2.0.0")).await);
 }

@@ -105,7 +105,9 @@ async fn a_remote_follows_a_branch_and_serves_from_its_cache_while_the_upstream_
             .await;
         assert_eq!(expect(200, response).body, b"weights");
     }
-    expect(502, h.get(&resolve(REMOTE, "main", "new")).await);
+    expect(502, h.get(&resolve(REMOTE, &second, "new")).await);
+    let branch = expect(200, h.get(&api).await).json();
+    assert_eq!(branch["sha"], first, "the branch is at its cached commit");
 }
 
 #[tokio::test(flavor = "multi_thread")]

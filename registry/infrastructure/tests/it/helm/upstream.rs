@@ -97,7 +97,7 @@ async fn an_upstream_without_a_readable_index_is_reported() {
     );
     for (body, cause) in [
         (None, "no index.yaml"),
-        (Some("<html>"), "is invalid"),
+        (Some("entries: <html>"), "is invalid"),
         (Some(bomb.as_str()), "is invalid"),
     ] {
         if let Some(body) = body {

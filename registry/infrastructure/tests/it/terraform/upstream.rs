@@ -94,7 +94,7 @@ async fn an_upstream_that_breaks_the_protocol_is_reported() {
         ),
         (
             "/v1/modules/acme/vpc/aws/versions",
-            "<html>",
+            r#"{"modules": ]"#,
             "versions is invalid",
         ),
         (
@@ -102,7 +102,11 @@ async fn an_upstream_that_breaks_the_protocol_is_reported() {
             &" ".repeat(17 << 20),
             "larger than 16 MiB",
         ),
-        ("/.well-known/terraform.json", "{}", "serves no modules"),
+        (
+            "/.well-known/terraform.json",
+            r#"{"login.v1": {}}"#,
+            "serves no modules",
+        ),
     ] {
         upstream.put(path, body);
         let response = h

@@ -194,8 +194,16 @@ async fn packagist_is_expanded_and_its_archives_come_from_other_hosts() {
     let bomb = json!({"minified": "composer/2.0", "packages": {"public/bad": versions}});
     for (path, body, cause) in [
         ("/p2/public/bad.json", bomb.to_string(), "larger than"),
-        ("/p2/public/bad.json", "<html>".to_owned(), "is invalid"),
-        ("/packages.json", "{}".to_owned(), "no metadata-url"),
+        (
+            "/p2/public/bad.json",
+            json!({"packages": 1}).to_string(),
+            "is invalid",
+        ),
+        (
+            "/packages.json",
+            json!({"packages": []}).to_string(),
+            "no metadata-url",
+        ),
     ] {
         packagist.put(path, body);
         assert!(

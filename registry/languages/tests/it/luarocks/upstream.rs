@@ -52,7 +52,10 @@ async fn an_upstreams_manifests_are_served_without_malformed_entries() {
             content
         );
     }
-    for (body, cause) in [("<html>", "invalid at line 1"), ("a = 1", "no repository")] {
+    for (body, cause) in [
+        ("<repository = {}", "invalid at line 1"),
+        ("repository = 1", "no repository"),
+    ] {
         upstream.put("/manifest", body);
         let text = expect(502, h.get(&format!("{all}/manifest")).await).text();
         assert!(text.contains(cause), "{text}");

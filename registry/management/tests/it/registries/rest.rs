@@ -16,6 +16,9 @@ async fn registries_are_created_edited_cleared_and_deleted() {
         alice POST $all/alice {"name":"hub","type":"container","kind":"remote",$url} => 201 !/api/
         alice PATCH $all/alice/all {"deny":["a*"],"minimum_age_hours":48} => 200 {"remotes":["up"],"deny":["a*"],"minimum_age_hours":48}
         alice PATCH $all/alice/up {"max_age_seconds":5} => 200 {"has_password":true,"max_age_seconds":5}
+        alice PATCH $all/alice/up {"offline":true} => 200 {"offline":true,"max_age_seconds":5}
+        alice PATCH $all/alice/up {"offline":false} => 200 {"offline":false}
+        alice PATCH $all/alice/all {"offline":true} => 422 invalid offline
         alice PATCH $all/alice/up {"url":"https://other.example.org"} => 200 {"has_password":false,"max_age_seconds":5}
         alice PATCH $all/alice/up {"password":"s3cret"} => 200 {"has_password":true}
         alice GET $all/alice?limit=2 => 200 /name=all,hub

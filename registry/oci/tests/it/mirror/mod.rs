@@ -2,6 +2,7 @@
 
 mod hub;
 mod names;
+mod outage;
 mod remote;
 mod versions;
 
@@ -12,7 +13,7 @@ use registry_upstream::{Definition, NamedRegistry, RemoteSettings, Settings, Vir
 use crate::registry_oci::harness::Harness;
 
 impl Harness {
-    /// Creates a public registry of alice. A password makes it private.
+    /// Creates or replaces a public registry of alice. A password makes it private.
     async fn create_registry(
         &self,
         name: &str,
@@ -29,8 +30,9 @@ impl Harness {
             password: password.map(str::to_owned),
         };
         let access = access.unwrap();
+        let existing = self.upstreams.find("alice", name).await.unwrap();
         self.upstreams
-            .save(&access, None, definition)
+            .save(&access, existing.as_ref(), definition)
             .await
             .unwrap()
     }

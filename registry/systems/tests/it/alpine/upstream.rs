@@ -75,7 +75,7 @@ async fn a_virtual_registry_signs_only_what_it_has_verified() {
         (ours, "not signed"),
         ([&signature[..], &other].concat(), "not signed"),
         ([&signed[..], &other].concat(), "not signed"),
-        (b"<html>".to_vec(), "v2 format"),
+        (b"ADB.\0\0\0\0".to_vec(), "v2 format"),
     ] {
         upstream.put(&format!("/{INDEX}"), body);
         let text = expect(502, h.get(&format!("{all}/{INDEX}")).await).text();

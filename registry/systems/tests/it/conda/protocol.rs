@@ -131,7 +131,7 @@ async fn an_upstream_index_is_filtered_by_build_and_leads_to_no_other_host() {
     upstream.put("/win-64/repodata.json", "{\"packages\": {");
     let truncated = expect(502, h.get(&format!("{all}/win-64/repodata.json")).await);
     assert!(truncated.text().contains("repodata.json is invalid"));
-    upstream.put("/noarch/repodata.json", "{}");
+    upstream.put("/noarch/repodata.json", r#"{"packages": {}}"#);
     assert_eq!(
         index(&h, &at("repodata.json")).await,
         served,
