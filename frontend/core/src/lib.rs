@@ -23,6 +23,7 @@ mod module;
 mod navigation;
 pub mod new_commit;
 pub mod permission;
+pub mod portable;
 pub mod proxy_protocol;
 pub mod purge_steps;
 pub mod reads;
