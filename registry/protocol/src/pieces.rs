@@ -46,6 +46,7 @@ impl Context {
             charged_to: Some(target.owner().id),
             domain: self.registry().write_options(target).domain,
             keep,
+            origin: None,
         }
     }
 

@@ -190,6 +190,7 @@ impl Context {
             charged_to: Some(owner.id),
             domain: state.dedup_domain(&owner.name),
             keep: BUILT_FILES_KEPT_FOR,
+            origin: None,
         };
         let entry = format!("tags {storage:?} {:?} {variant}", tags.tags);
         let find_or_build = async {

@@ -12,6 +12,10 @@ use crate::limits::{EXPIRY_ROWS, MAX_COORDINATE_BYTES, MAX_DENIED_VERSIONS, MAX_
 use crate::versions::{name_key, version_key};
 use crate::{NamedRegistry, RegistryId, Remote, UpstreamError, Upstreams};
 
+/// Gives the remote `$2` a new time of change, which is at least `$1`.
+pub(crate) const TOUCH: &str = "UPDATE registry_registries \
+    SET updated = CASE WHEN updated < $1 THEN $1 ELSE updated + 1 END WHERE id = $2";
+
 /// A version of which a remote has cached files.
 #[derive(Debug, Deserialize)]
 pub struct CachedVersion {
@@ -73,6 +77,30 @@ fn check_line(field: &'static str, text: &str, limit: usize) -> Result<(), Upstr
         )),
         false => Ok(()),
     }
+}
+
+/// Returns the statement that denies a version or replaces its reason.
+pub(crate) fn denial_statement(
+    remote: i64,
+    (name, version): (&str, &str),
+    reason: &str,
+    now: Timestamp,
+) -> Result<Statement, UpstreamError> {
+    check_line("package", name, MAX_COORDINATE_BYTES)?;
+    check_line("version", version, MAX_COORDINATE_BYTES)?;
+    check_line("reason", reason, MAX_REASON_BYTES)?;
+    Ok(sql!(
+        "INSERT INTO registry_denied_versions (scope, name_key, version_key, name, version, reason, created) \
+         VALUES ($1, $2, $3, $4, $5, $6, $7) \
+         ON CONFLICT (scope, name_key, version_key) DO UPDATE SET reason = excluded.reason",
+        remote,
+        name_key(name),
+        version_key(version),
+        name,
+        version,
+        reason,
+        now,
+    ))
 }
 
 /// Returns `start` followed by the condition that selects one version of a remote.
@@ -180,10 +208,8 @@ impl Upstreams {
         (name, version): (&str, &str),
         reason: &str,
     ) -> Result<(), UpstreamError> {
-        check_line("package", name, MAX_COORDINATE_BYTES)?;
-        check_line("version", version, MAX_COORDINATE_BYTES)?;
-        check_line("reason", reason, MAX_REASON_BYTES)?;
         let db = &self.registry.db;
+        let insert = denial_statement(remote.id.0, (name, version), reason, db.now())?;
         let count = sql!(
             "SELECT count(*) FROM registry_denied_versions WHERE scope = $1",
             remote.id
@@ -193,18 +219,6 @@ impl Upstreams {
                 "a remote can deny at most {MAX_DENIED_VERSIONS} versions"
             )));
         }
-        let insert = sql!(
-            "INSERT INTO registry_denied_versions (scope, name_key, version_key, name, version, reason, created) \
-             VALUES ($1, $2, $3, $4, $5, $6, $7) \
-             ON CONFLICT (scope, name_key, version_key) DO UPDATE SET reason = excluded.reason",
-            remote.id,
-            name_key(name),
-            version_key(version),
-            name,
-            version,
-            reason,
-            db.now(),
-        );
         self.change("registry.deny_version", remote, (name, version), insert)
             .await
     }
@@ -239,15 +253,13 @@ impl Upstreams {
         statement: Statement,
     ) -> Result<(), UpstreamError> {
         let db = &self.registry.db;
-        let touch = "UPDATE registry_registries \
-             SET updated = CASE WHEN updated < $1 THEN $1 ELSE updated + 1 END WHERE id = $2";
         let event = Event::new(action, format!("{}/{}", remote.owner, remote.name))
             .owner(remote.owner_id)
             .detail("package", name)
             .detail("version", version);
         let batch = Batch::from(vec![
             statement,
-            sql!(touch, db.now(), remote.id),
+            sql!(TOUCH, db.now(), remote.id),
             event.statement(db),
         ]);
         db.execute(batch).await?;

@@ -11,6 +11,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         ("eviction", EVICTION),
         ("absences, digests and address aliases", ABSENCES),
         ("no default merge", NO_DEFAULT_MERGE),
+        ("exports and imports", PORTABLE),
     ],
 };
 
@@ -128,3 +129,10 @@ const NO_DEFAULT_MERGE: &str = r#"
 UPDATE registry_registries SET settings = replace(settings, '"merge":["*"]', '"merge":[]'), updated = updated + 1
 WHERE type = 'maven' AND settings LIKE '%"merge":["*"]%'
 "#;
+
+/// `origin` is the id of the remote, usually on another site, whose content a remote has imported.
+const PORTABLE: &str = "
+ALTER TABLE registry_registries ADD COLUMN origin BIGINT;
+CREATE INDEX registry_cached_files_scope ON registry_cached_files (scope, id);
+CREATE INDEX registry_absences_scope_id ON registry_absences (scope, id)
+";

@@ -73,32 +73,48 @@ impl VersionRecord {
         self.name.len().max(self.version.len()) <= MAX_COORDINATE_BYTES
     }
 
-    /// Returns the hash of its index, its file and its document.
-    fn listing(&self, scope: &CacheScope) -> (String, &str, &str) {
-        match &self.tracking {
+    fn row<'a>(&'a self, scope: &CacheScope, entry: &'a str) -> RecordRow<'a> {
+        let (listing, file, document) = match &self.tracking {
             Tracking::Index {
                 listing,
                 file,
                 document,
-            } => (scope.entry_id(listing), file, document),
-            Tracking::Part { manifest, .. } => (String::new(), "", manifest),
+            } => (scope.entry_id(listing), file.as_str(), document.as_str()),
+            Tracking::Part { manifest, .. } => (String::new(), "", manifest.as_str()),
             Tracking::Probe | Tracking::Entry => (String::new(), "", ""),
+        };
+        RecordRow {
+            entry,
+            listing,
+            name: &self.name,
+            version: &self.version,
+            file,
+            document,
         }
     }
+}
 
-    /// Returns the id of its row, and a digest that changes if the upstream replaces the file.
-    fn identity(&self, scope: &CacheScope, entry: &str) -> (String, String) {
-        let (listing, _, document) = self.listing(scope);
-        (
-            scope.entry_id(&format!("{entry} {listing} {} {}", self.name, self.version)),
-            scope.entry_id(document),
-        )
+/// A record in its stored form.
+pub(crate) struct RecordRow<'a> {
+    /// The id of its cache entry.
+    pub(crate) entry: &'a str,
+    /// The hash of its index; may be empty.
+    pub(crate) listing: String,
+    pub(crate) name: &'a str,
+    pub(crate) version: &'a str,
+    pub(crate) file: &'a str,
+    pub(crate) document: &'a str,
+}
+
+impl RecordRow<'_> {
+    /// Returns its id, and a digest that changes if the upstream replaces the file.
+    pub(crate) fn identity(&self, scope: &CacheScope) -> (String, String) {
+        let key = [self.entry, &self.listing, self.name, self.version].join(" ");
+        (scope.entry_id(&key), scope.entry_id(self.document))
     }
 
-    fn upsert(&self, scope: &CacheScope, entry: &str, now: Timestamp) -> Statement {
-        let ((id, digest), (listing, file, document)) =
-            (self.identity(scope, entry), self.listing(scope));
-        let (name, version) = (&self.name, &self.version);
+    pub(crate) fn upsert(&self, scope: &CacheScope, now: Timestamp) -> Statement {
+        let (id, digest) = self.identity(scope);
         sql!(
             "INSERT INTO registry_cached_files (id, scope, entry_id, name, name_key, version, version_key, \
              listing_hash, file_path, document, digest, checked) \
@@ -106,14 +122,14 @@ impl VersionRecord {
              SET document = excluded.document, digest = excluded.digest, checked = excluded.checked",
             id,
             scope.id,
-            entry,
-            search_text(name),
-            name_key(name),
-            search_text(version),
-            version_key(version),
-            listing,
-            search_text(file),
-            document,
+            self.entry,
+            search_text(self.name),
+            name_key(self.name),
+            search_text(self.version),
+            version_key(self.version),
+            self.listing,
+            search_text(self.file),
+            self.document,
             digest,
             now,
         )
@@ -124,7 +140,8 @@ impl Read {
     /// Returns the statement that records the request's version, if it has one.
     pub(crate) fn record_statement(&self) -> Option<Statement> {
         let record = self.fetch.record.as_ref().filter(|it| it.fits())?;
-        Some(record.upsert(&self.remote.scope, &self.id(), self.now()))
+        let (scope, entry) = (&self.remote.scope, self.id());
+        Some(record.row(scope, &entry).upsert(scope, self.now()))
     }
 }
 
@@ -203,7 +220,7 @@ impl Upstreams {
     ) -> Result<bool, UpstreamError> {
         let (db, scope) = (&self.registry.db, &remote.scope);
         let (entry, now) = (scope.entry_id(&fetch.locate(remote)?.1), db.now());
-        let (id, digest) = record.identity(scope, &entry);
+        let (id, digest) = record.row(scope, &entry).identity(scope);
         let memo = (format!("{id}{digest}"), remote.updated);
         if let Some((is_removed, _)) = self.recorded.get(&memo).filter(|it| now < it.1) {
             return Ok(is_removed);
@@ -216,7 +233,7 @@ impl Upstreams {
             && scope::offline_age().is_none();
         if is_due {
             scope::require_exact().await;
-            let upsert = record.upsert(scope, &entry, now);
+            let upsert = record.row(scope, &entry).upsert(scope, now);
             if found.is_some() {
                 db.record_use(upsert.into()).await?;
             } else if self.registry.state.reads.is_remote()
