@@ -47,7 +47,7 @@ use integrations_mirrors::MirrorsModule;
 use integrations_webhooks::WebhooksModule;
 use platform_outbound::HttpClient;
 use registry_core::{Registry, RegistryModule};
-use registry_lifecycle::LifecycleModule;
+use registry_lifecycle::{LifecycleModule, SiteData};
 use registry_management::{ManagementModule, RegistriesModule};
 use registry_oci::OciModule;
 use registry_protocol::{Format, PackageServer, ProtocolModule};
@@ -156,7 +156,6 @@ pub(crate) fn features(
         Box::new(ManagementModule::new(&packages).with_cluster(nodes.0.clone())),
         Box::new(RegistriesModule::new(&packages)),
         Box::new(TrustModule::new(&packages, http.clone())),
-        Box::new(LifecycleModule::new(&packages, http.clone())),
     ];
     modules.extend(admin(&findings, (config, &http), &nodes, sso, &analyzer)?);
     modules.extend(guarded_pulls(state, &packages, images));
@@ -386,7 +385,8 @@ fn guarded_pulls(state: &Arc<AppState>, packages: &PackageServer, images: ImageS
     ]
 }
 
-/// Returns the modules of the automated review and of security scanning, and the two that others call.
+/// Returns the modules of the automated review, of security scanning and of bundles, which carry the advisories, and
+/// the two that others call.
 fn scanning(
     findings: &Findings,
     reviews: &Reviews,
@@ -412,7 +412,13 @@ fn scanning(
         vec![advisories.scanner()],
         review_sarif::scanners(&config.scanners, &config.private_paths()),
     ];
+    let site_data = SiteData {
+        advisories: Some(Arc::new(advisories.clone())),
+        actions: Some(ci_actions::portable_actions(engine, http.clone())),
+    };
+    let lifecycle = LifecycleModule::with_site_data(packages, http.clone(), site_data);
     let mut modules: Modules = vec![
+        Box::new(lifecycle),
         Box::new(ScanModule::new(findings, pulls, scanners.concat())),
         Box::new(security),
         Box::new(review_security::PublishedModule::new(

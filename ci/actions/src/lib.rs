@@ -20,6 +20,7 @@ use domain::accounts::Published;
 use domain::name_bindings::subjects;
 use domain::repositories::PurgeStep;
 use frontend_core::id_token::IdTokenSigner;
+use frontend_core::portable::Portable;
 use frontend_core::routing::{ApiRouter, extension, get};
 use frontend_core::{AppState, Module, NavigationArea, NavigationEntry};
 use frontend_ui::icons;
@@ -41,6 +42,11 @@ const HAS_ACTIONS: &str = "EXISTS (SELECT 1 FROM (SELECT id FROM repositories WH
      UNION ALL SELECT repository_id FROM repository_redirects WHERE owner_id = u.id) AS r \
      WHERE EXISTS (SELECT 1 FROM ci_marketplace m WHERE m.repository_id = r.id) \
      OR EXISTS (SELECT 1 FROM ci_action_uses n WHERE n.repository_id = r.id))";
+
+/// Returns the cached actions of the upstream, for export and import.
+pub fn portable_actions(engine: &Engine, http: HttpClient) -> Arc<dyn Portable> {
+    Arc::new(Upstream::new(engine, http))
+}
 
 /// The module of actions and ID tokens. Cheap to clone.
 #[derive(Clone, Debug)]

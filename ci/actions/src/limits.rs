@@ -20,6 +20,8 @@ pub(crate) const ARCHIVE_TIMEOUT: Duration = Duration::from_secs(5 * 60);
 pub(crate) const UNPACKED_BYTES: u64 = 512 << 20;
 /// The time after which an unused archive is removed.
 pub(crate) const ARCHIVE_LIFETIME: Duration = Duration::from_secs(30 * DAY.as_secs());
+/// The time for which an imported archive counts as used, because it cannot be downloaded again.
+pub(crate) const IMPORTED_USE: Duration = Duration::from_secs(3650 * DAY.as_secs());
 /// The total of cached archives, above which the least recently used are removed.
 pub(crate) const CACHE_BYTES: u64 = 20 << 30;
 /// The time between those removals.

@@ -19,4 +19,5 @@ mod rules;
 mod schema;
 mod selection;
 
+pub use bundle::SiteData;
 pub use module::LifecycleModule;

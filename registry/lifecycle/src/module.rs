@@ -14,7 +14,8 @@ use platform_outbound::HttpClient;
 use registry_core::Registry;
 use registry_protocol::PackageServer;
 
-use crate::limits::SCHEDULE_INTERVAL;
+use crate::bundle::{ExpireSeries, SiteData};
+use crate::limits::{DAY, SCHEDULE_INTERVAL};
 use crate::replication::{AUTOMATION, Replicate, on_change};
 use crate::retention::Retain;
 use crate::rules::StartDueRules;
@@ -29,6 +30,7 @@ pub(crate) struct Lifecycle {
     pub(crate) db: Db,
     pub(crate) blobs: Blobs,
     pub(crate) http: HttpClient,
+    pub(crate) site_data: SiteData,
 }
 
 /// Retention and replication rules, export and import. It needs `registry_core::RegistryModule`.
@@ -38,6 +40,15 @@ pub struct LifecycleModule(Arc<Lifecycle>);
 impl LifecycleModule {
     /// Creates the module. Replication sends its requests through `http`.
     pub fn new(server: &Arc<PackageServer>, http: HttpClient) -> Self {
+        Self::with_site_data(server, http, SiteData::default())
+    }
+
+    /// Like [`new`](Self::new), and lets bundles of caches carry more than remotes.
+    pub fn with_site_data(
+        server: &Arc<PackageServer>,
+        http: HttpClient,
+        site_data: SiteData,
+    ) -> Self {
         let registry = Arc::clone(&server.registry);
         Self(Arc::new(Lifecycle {
             server: Arc::clone(server),
@@ -45,6 +56,7 @@ impl LifecycleModule {
             blobs: registry.state.forge.blobs.clone(),
             registry,
             http,
+            site_data,
         }))
     }
 }
@@ -63,6 +75,7 @@ impl Module for LifecycleModule {
         );
         jobs.register(service(), Retain::run);
         jobs.register(service(), Replicate::run);
+        jobs.schedule(Schedule::every(DAY), service(), ExpireSeries::run);
         jobs.subscribe("replication", service(), on_change);
     }
 

@@ -1,4 +1,4 @@
-//! The tables of retention and replication rules. Times are milliseconds since the Unix epoch.
+//! The tables of retention and replication rules, and of bundles. Times are milliseconds since the Unix epoch.
 
 use domain::accounts::OwnedData;
 use domain::secrets::Secrets;
@@ -8,7 +8,7 @@ use crate::rules::SECRET_KIND;
 
 pub(crate) const SCHEMA: Schema = Schema {
     module: "registry_lifecycle",
-    migrations: &[("rules", RULES)],
+    migrations: &[("rules", RULES), ("bundles of caches", CACHES)],
 };
 
 /// `settings` and `status` are JSON, and the rule's job writes `status`, unless a preview's plan starts it.
@@ -45,6 +45,35 @@ CREATE TABLE registry_sent_versions (
     copied BIGINT,
     problem TEXT NOT NULL,
     PRIMARY KEY (rule_id, package_id, version)
+)
+";
+
+/// A part of a bundle is a remote, or else has the `remote_id` 0 and a `name`. Exports are numbered by the time of
+/// their start. A job removes the rows of deleted remotes and accounts.
+const CACHES: &str = "
+CREATE TABLE registry_export_series (
+    id BIGINT NOT NULL PRIMARY KEY,
+    owner_id BIGINT NOT NULL,
+    remote_id BIGINT NOT NULL,
+    name TEXT NOT NULL,
+    started BIGINT NOT NULL,
+    finished BIGINT NOT NULL,
+    CONSTRAINT registry_export_series_part UNIQUE (owner_id, remote_id, name)
+);
+CREATE TABLE registry_exported_items (
+    series_id BIGINT NOT NULL,
+    kind TEXT NOT NULL,
+    item TEXT NOT NULL,
+    revision TEXT NOT NULL,
+    exported BIGINT NOT NULL,
+    PRIMARY KEY (series_id, kind, item)
+);
+CREATE TABLE registry_imported_parts (
+    remote_id BIGINT NOT NULL,
+    name TEXT NOT NULL,
+    series_id BIGINT NOT NULL,
+    exported BIGINT NOT NULL,
+    PRIMARY KEY (remote_id, name)
 )
 ";
 

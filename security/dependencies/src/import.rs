@@ -89,8 +89,8 @@ fn credible_time(modified: &str, now: Timestamp) -> Option<Timestamp> {
 }
 
 /// A record in its stored form.
-struct Rows {
-    id: String,
+pub(crate) struct Rows {
+    pub(crate) id: String,
     modified: String,
     digest: String,
     bytes: usize,
@@ -108,7 +108,10 @@ fn to_rows(json: &str) -> Result<Rows, String> {
         Some(id) => format!("{}: {cause}", excerpt(id, 50)),
         None => cause,
     };
-    let record = Record::parse(&value).map_err(named)?;
+    Record::parse(&value).and_then(rows_of).map_err(named)
+}
+
+pub(crate) fn rows_of(record: Record) -> Result<Rows, String> {
     let (mut packages, mut hash, mut bytes) = (Vec::new(), Sha256::new(), 0);
     for (number, it) in (0_u32..).zip(&record.affected) {
         let advisory = serde_json::to_string(&it.advisory).map_err(|it| it.to_string())?;
@@ -123,10 +126,10 @@ fn to_rows(json: &str) -> Result<Rows, String> {
     }
     bytes += 3 * record.id.len() + 120;
     if bytes > BATCH_BYTES {
-        return Err(named(format!(
+        return Err(format!(
             "its packages take more than {} KiB",
             BATCH_BYTES >> 10
-        )));
+        ));
     }
     let ecosystems = record.affected.iter().map(|it| base_name(&it.ecosystem));
     Ok(Rows {
@@ -324,7 +327,10 @@ impl Advisories {
         Ok(outcome)
     }
 
-    async fn write_changed(&self, records: BTreeMap<String, Rows>) -> Result<u64, DbError> {
+    pub(crate) async fn write_changed(
+        &self,
+        records: BTreeMap<String, Rows>,
+    ) -> Result<u64, DbError> {
         let query = SqlBuilder::new(sql!("SELECT id, modified, digest FROM advisories"))
             .push_in("WHERE id", records.keys())
             .build();

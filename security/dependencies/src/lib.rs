@@ -11,6 +11,7 @@ mod inventory;
 mod listing;
 mod neo4j;
 mod osv;
+mod portable;
 mod ratings;
 mod registries;
 mod sboms;

@@ -5,6 +5,7 @@
 
 mod client;
 mod files;
+mod portable;
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -13,7 +14,7 @@ use ci_engine::Engine;
 use domain::Accounts;
 use git_id::{ObjectId, RefName};
 use platform_blobs::{Blob, Blobs, Reference};
-use platform_db::{Batch, Db, ToValue, sql};
+use platform_db::{Batch, Db, Statement, ToValue, sql};
 use platform_jobs::{Job, JobError, Progress};
 use platform_outbound::HttpClient;
 use runtime::Timestamp;
@@ -94,13 +95,26 @@ impl Upstream {
             }
             (current, _) => current?,
         };
+        let upsert = self.ref_statement(&url, reference, &archive.commit);
+        self.db.execute(upsert).await?;
+        Ok(archive)
+    }
+
+    /// Returns the statement that lets a tag or a branch name the archive of a commit.
+    fn ref_statement(&self, url: &str, reference: &str, commit: &str) -> Statement {
         let upsert = "INSERT INTO ci_action_refs (address, archive, checked) VALUES ($1, $2, $3) \
                       ON CONFLICT (address) DO UPDATE SET archive = $2, checked = $3";
-        let addresses = [reference, &archive.commit].map(|name| format!("{url}@{name}"));
-        self.db
-            .execute(sql!(upsert, addresses[0], addresses[1], self.db.now()))
-            .await?;
-        Ok(archive)
+        let addresses = [reference, commit].map(|name| format!("{url}@{name}"));
+        sql!(upsert, addresses[0], addresses[1], self.db.now())
+    }
+
+    /// Returns the statements that replace an archive, without the reference to its blob.
+    fn archive_batch(&self, address: &str, size: u64, used: Timestamp) -> Batch {
+        let mut batch = Batch::from(self.blobs.release(BLOB_KIND, "$1", [address.to_value()]));
+        let upsert = "INSERT INTO ci_action_archives (address, size, used) VALUES ($1, $2, $3) \
+                      ON CONFLICT (address) DO UPDATE SET size = $2, used = $3";
+        batch.push(sql!(upsert, address, size, used));
+        batch
     }
 
     fn flight(&self, url: &str) -> Arc<tokio::sync::Mutex<()>> {
@@ -166,10 +180,7 @@ impl Upstream {
         }
         let staged = Box::pin(self.download(url, &commit)).await?;
         // Another frontend may have stored the commit meanwhile, with other compression.
-        let mut batch = Batch::from(self.blobs.release(BLOB_KIND, "$1", [address.to_value()]));
-        let upsert = "INSERT INTO ci_action_archives (address, size, used) VALUES ($1, $2, $3) \
-                      ON CONFLICT (address) DO UPDATE SET size = $2, used = $3";
-        batch.push(sql!(upsert, address, staged.blob.size, self.db.now()));
+        let batch = self.archive_batch(&address, staged.blob.size, self.db.now());
         self.blobs
             .commit(&staged, &Reference::new(BLOB_KIND, address), batch)
             .await?;

@@ -17,6 +17,7 @@ use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::git::git;
 use platform_testkit::{Request, Response};
 use registry_core::{Registry, RegistryModule};
+use registry_lifecycle::{LifecycleModule, SiteData};
 use registry_protocol::{PackageServer, ProtocolModule};
 use registry_upstream::{UpstreamModule, Upstreams};
 
@@ -34,16 +35,19 @@ pub(crate) async fn start(upstream: &str) -> Harness {
             registry_languages::ALL,
             registry_systems::ALL,
         ];
+        let packages = PackageServer::new(&upstreams, types.concat().leak());
+        let site_data = SiteData {
+            actions: Some(ci_actions::portable_actions(engine, http.clone())),
+            advisories: None,
+        };
         vec![
             Box::new(CodeModule),
             Box::new(frontend_orgs::OrgsModule::new(&engine.state)),
-            Box::new(ActionsModule::new(engine, http)),
+            Box::new(ActionsModule::new(engine, http.clone())),
             Box::new(RegistryModule::new(&registry)),
             Box::new(UpstreamModule::new(&upstreams)),
-            Box::new(ProtocolModule::new(&PackageServer::new(
-                &upstreams,
-                types.concat().leak(),
-            ))),
+            Box::new(ProtocolModule::new(&packages)),
+            Box::new(LifecycleModule::with_site_data(&packages, http, site_data)),
         ]
     };
     Box::pin(Harness::start(

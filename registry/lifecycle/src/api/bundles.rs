@@ -11,7 +11,7 @@ use http::{Extensions, header};
 use registry_core::OwnerAccess;
 
 use super::Service;
-use crate::bundle::{ExportQuery, ImportQuery, Received, Report, UploadQuery};
+use crate::bundle::{CacheQuery, ExportQuery, ImportQuery, Input, Received, Report, UploadQuery};
 use crate::module::Lifecycle;
 use crate::rules::Access;
 
@@ -29,25 +29,27 @@ async fn admit(
     Ok((state.pushes.enter(tenant, cost).await?, body))
 }
 
-/// Export an owner's packages as a bundle
+/// Export an owner's packages or caches as a bundle
 #[utoipa::path(
     get,
     path = "/registry/export/{owner}",
     operation_id = "exportPackages",
     tag = "package",
-    params(("owner" = String, Path, description = "The owner's account name"), ExportQuery),
+    params(("owner" = String, Path, description = "The owner's account name"), ExportQuery, CacheQuery),
     responses((status = 200, description = "A tar archive", content_type = "application/x-tar")),
 )]
 pub(super) async fn export(
     Extension(service): Service,
     access: OwnerAccess<Read>,
     Query(query): Query<ExportQuery>,
+    Query(caches): Query<CacheQuery>,
     extensions: Extensions,
 ) -> Result<Response, ApiError> {
-    service.export(&access, &query, Peer::of(&extensions)).await
+    let peer = Peer::of(&extensions);
+    service.export(&access, (&query, &caches), peer).await
 }
 
-/// Import a bundle of packages
+/// Import a bundle of packages or caches
 #[utoipa::path(
     post,
     path = "/registry/import/{owner}",
@@ -55,7 +57,11 @@ pub(super) async fn export(
     tag = "package",
     params(("owner" = String, Path, description = "The owner's account name"), ImportQuery),
     request_body(content(("application/x-tar"))),
-    responses((status = 200, body = Report), (status = 422, description = "The bundle is truncated or damaged")),
+    responses(
+        (status = 200, body = Report),
+        (status = 409, description = "A remote or an earlier bundle of caches is missing"),
+        (status = 422, description = "The bundle is truncated or damaged"),
+    ),
 )]
 pub(super) async fn import(
     Extension(service): Service,
@@ -64,7 +70,8 @@ pub(super) async fn import(
     request: Request,
 ) -> Result<Json<Report>, ApiError> {
     let (_permit, body) = admit(&service, &access, request).await?;
-    Ok(Json(service.import(&access, query, body).await?))
+    let imported = service.import(&access, query, Input::Body(body));
+    Ok(Json(Box::pin(imported).await?))
 }
 
 /// Upload a piece of a file that a later bundle leaves out

@@ -1,4 +1,4 @@
-//! Streaming an owner's packages as a bundle.
+//! Streaming an owner's packages or caches as a bundle.
 
 use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
@@ -13,14 +13,17 @@ use frontend_core::permission::Read;
 use frontend_core::request::Peer;
 use futures_util::stream;
 use http::header;
-use platform_blobs::BlobReader;
+use platform_blobs::{Blob, BlobReader};
 use platform_db::scope;
 use registry_core::{OwnerAccess, Package, RegistryError, VersionId};
 use serde::Deserialize;
 
+use super::caches::{CacheExport, CacheQuery};
 use super::{PackageRecord, Writer, padding};
 use crate::error::{Error, Result};
+use crate::limits::MAX_WRITTEN_HASHES;
 use crate::module::Lifecycle;
+use crate::rules::Access;
 use crate::selection::Selection;
 
 /// The packages to export.
@@ -38,31 +41,33 @@ pub(crate) struct ExportQuery {
 }
 
 /// A part of the bundle that is still to be sent. Each step may expand into further ones.
-enum Step {
+pub(super) enum Step {
     /// The packages after this id, and the end of the bundle.
     Packages(i64),
     Package(Box<Package>),
     Version(VersionId),
+    /// The rest of the caches, and the end of the bundle.
+    Caches(Box<CacheExport>),
     Content(Box<BlobReader>),
     Bytes(Bytes),
 }
 
-struct Export {
-    service: Arc<Lifecycle>,
+pub(super) struct Export {
+    pub(super) service: Arc<Lifecycle>,
     selection: Selection,
     skips_refused: bool,
-    writer: Writer,
+    pub(super) writer: Writer,
     steps: VecDeque<Step>,
-    /// The content of the current package that the bundle has.
-    written: HashSet<BlobId>,
+    /// The content of the current package or part that the bundle has.
+    pub(super) written: HashSet<BlobId>,
 }
 
 impl Lifecycle {
-    /// Responds with a bundle of the chosen packages that the viewer may read.
+    /// Responds with a bundle of the chosen packages that the viewer may read, or of the chosen caches.
     pub(crate) async fn export(
         self: Arc<Self>,
         access: &OwnerAccess<Read>,
-        query: &ExportQuery,
+        (query, caches): (&ExportQuery, &CacheQuery),
         peer: Peer,
     ) -> Result<Response, ApiError> {
         // The body is read after the scope has ended, so it can be newer than a stale permission.
@@ -71,19 +76,28 @@ impl Lifecycle {
         viewer.user().ok_or(RegistryError::SignIn)?;
         let mut selection = self.select(access.owner().id, &query.package_type, &query.name)?;
         selection.viewer = Some(viewer.clone());
-        if self.packages_after(&selection, 0).await?.is_empty() {
+        if caches.is_empty() && self.packages_after(&selection, 0).await?.is_empty() {
             return Err(ApiError::invalid("no package has this type and name"));
         }
         let permit = state
             .fetches
             .enter(Tenant::of(viewer, peer), Cost::ONE)
             .await?;
-        if !query.skip_refused {
-            self.check_none_refused(&selection).await?;
-        }
-        let mut writer = Writer::default();
+        let owner = &access.owner().name;
+        let (mut writer, first, file) = if caches.is_empty() {
+            if !query.skip_refused {
+                self.check_none_refused(&selection).await?;
+            }
+            (Writer::default(), Step::Packages(0), "packages".to_owned())
+        } else {
+            // A cache has what a firewall or a virtual registry would withhold from its readers.
+            let access: Access = self.registry.open_owner(viewer, owner).await?;
+            let export = Box::pin(self.start_cache_export(&access, query, caches)).await?;
+            let file = format!("caches-{}", export.number.0);
+            (Writer::for_caches(), Step::Caches(Box::new(export)), file)
+        };
         let export = Export {
-            steps: VecDeque::from([Step::Bytes(writer.start()), Step::Packages(0)]),
+            steps: VecDeque::from([Step::Bytes(writer.start()), first]),
             service: self,
             skips_refused: query.skip_refused,
             written: HashSet::new(),
@@ -91,10 +105,7 @@ impl Lifecycle {
             writer,
         };
         let body = Body::from_stream(stream::try_unfold(export, Export::next));
-        let file = format!(
-            "attachment; filename=\"{}-packages.tar\"",
-            access.owner().name
-        );
+        let file = format!("attachment; filename=\"{owner}-{file}.tar\"");
         let headers = [
             (header::CONTENT_TYPE, "application/x-tar".to_owned()),
             (header::CONTENT_DISPOSITION, file),
@@ -153,6 +164,7 @@ impl Export {
                 Step::Version(id) => self.version(id).await?,
                 Step::Package(package) => self.package(&package).await?,
                 Step::Packages(after) => self.packages(after).await?,
+                Step::Caches(export) => Box::pin(self.caches(export)).await?,
             };
             for step in steps.into_iter().rev() {
                 self.steps.push_front(step);
@@ -197,15 +209,23 @@ impl Export {
         let Some((record, blobs)) = self.service.record(id).await? else {
             return Ok(Vec::new());
         };
-        let mut steps = Vec::new();
-        for blob in blobs.iter().filter(|blob| self.written.insert(blob.digest)) {
-            steps.extend([
-                Step::Bytes(self.writer.blob(blob)),
-                Step::Content(Box::new(self.service.blobs.read(blob, 0..blob.size))),
-                Step::Bytes(padding(blob.size)),
-            ]);
-        }
+        let mut steps = Vec::from_iter(blobs.iter().flat_map(|blob| self.content(blob)));
         steps.push(Step::Bytes(self.writer.version(&record)));
         Ok(steps)
+    }
+
+    /// Returns the steps that write a blob, unless the current package or part has it.
+    pub(super) fn content(&mut self, blob: &Blob) -> Vec<Step> {
+        if self.written.len() >= MAX_WRITTEN_HASHES {
+            self.written.clear();
+        }
+        if !self.written.insert(blob.digest) {
+            return Vec::new();
+        }
+        vec![
+            Step::Bytes(self.writer.blob(blob)),
+            Step::Content(Box::new(self.service.blobs.read(blob, 0..blob.size))),
+            Step::Bytes(padding(blob.size)),
+        ]
     }
 }

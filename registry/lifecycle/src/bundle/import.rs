@@ -1,8 +1,5 @@
 //! Importing a bundle. Content is stored as it arrives, and each version appears in one batch.
 
-use chunking::BlobId;
-use frontend_core::request::BodyStream;
-use platform_blobs::{BlobError, Expected};
 use platform_db::sql;
 use registry_core::{
     AliasRecord, Cascade, ImportOptions, Imported, PackageKey, VersionRecord, Visibility,
@@ -11,9 +8,10 @@ use registry_core::{
 use runtime::Timestamp;
 use serde::Deserialize;
 
+use super::caches::CONTENTS;
 use super::names::check_record;
-use super::reader::Reader;
-use super::{Deletion, End, FORMAT, FORMAT_VERSION, PackageRecord, Report, Start};
+use super::reader::{Input, Reader};
+use super::{CACHES_VERSION, Deletion, FORMAT, FORMAT_VERSION, PackageRecord, Report, Start};
 use crate::error::{Error, Result, invalid};
 use crate::module::Lifecycle;
 use crate::rules::Access;
@@ -33,18 +31,21 @@ struct Import<'a> {
     service: &'a Lifecycle,
     access: &'a Access,
     query: ImportQuery,
-    reader: Reader,
+    reader: Reader<'a>,
     report: Report,
 }
 
 impl Lifecycle {
-    /// Imports a bundle. What precedes an error stays imported.
+    /// Imports a bundle. The packages that precede an error stay imported.
     pub(crate) async fn import(
         &self,
         access: &Access,
         query: ImportQuery,
-        body: BodyStream,
+        body: Input<'_>,
     ) -> Result<Report> {
+        // A request can be relayed to the owner's region only while little of its body is read.
+        let state = &self.registry.state;
+        state.require_resident(&access.owner().name).await?;
         let mut import = Import {
             service: self,
             access,
@@ -66,7 +67,15 @@ impl Lifecycle {
 
 impl Import<'_> {
     async fn read_entries(&mut self) -> Result<()> {
-        self.read_start().await?;
+        if self.read_start().await? == CACHES_VERSION {
+            self.reader.next_entry().await?;
+            if self.reader.path != CONTENTS {
+                return Err(self.reader.damaged("the format has no such entry here"));
+            }
+            let imported = self.service.import_caches(self.access, &mut self.reader);
+            self.report.cached = Box::pin(imported).await?;
+            return Ok(());
+        }
         let mut current: Option<PackageRecord> = None;
         loop {
             let size = self.reader.next_entry().await?;
@@ -100,16 +109,11 @@ impl Import<'_> {
                 _ => return Err(self.reader.damaged("the format has no such entry here")),
             }
         }
-        let End { entries } = self.reader.json().await?;
-        match self.reader.entries - 1 {
-            read if read == entries => Ok(()),
-            read => Err(self
-                .reader
-                .damaged(format!("it has {read} entries instead of {entries}"))),
-        }
+        self.reader.read_end(false).await
     }
 
-    async fn read_start(&mut self) -> Result<()> {
+    /// Returns the version of the format.
+    async fn read_start(&mut self) -> Result<u32> {
         self.reader.next_entry().await?;
         let start: Option<Start> = match self.reader.path == "bundle.json" {
             true => Some(self.reader.json().await?),
@@ -119,9 +123,9 @@ impl Import<'_> {
             .filter(|start| start.format == FORMAT)
             .map(|start| start.version)
         {
-            Some(FORMAT_VERSION) => return Ok(()),
+            Some(version @ (FORMAT_VERSION | CACHES_VERSION)) => return Ok(version),
             Some(version) => format!(
-                "the bundle has format version {version}, and this server reads {FORMAT_VERSION}; upgrade it"
+                "the bundle has format version {version}, and this server reads up to {CACHES_VERSION}; upgrade it"
             ),
             None => {
                 "the archive is not a package bundle: it must begin with bundle.json".to_owned()
@@ -146,8 +150,7 @@ impl Import<'_> {
     /// Stores content under the package's name, where it expires unless a version claims it.
     async fn blob(&mut self, package: &PackageRecord, digest: &str, size: u64) -> Result<()> {
         let service = self.service;
-        let digest: BlobId =
-            (digest.parse()).map_err(|_| self.reader.damaged("its name is not a hash"))?;
+        let digest = self.reader.digest(digest)?;
         // The versions of a package with an invalid name report it.
         let Ok(key) = self.key(package) else {
             return Ok(());
@@ -157,23 +160,8 @@ impl Import<'_> {
         }
         let target = service.open(self.access, &key).await?;
         service.registry.check_quota(&target, size).await?;
-        let expected = Expected {
-            sha256: Some(digest),
-            size: Some(size),
-            ..Expected::default()
-        };
         let options = service.write_options(&target, &key);
-        let mut writer = service.blobs.writer(&options, &expected).await?;
-        while let Some(bytes) = self.reader.chunk().await? {
-            writer.write(bytes).await?;
-        }
-        let content = match writer.finish().await {
-            Err(error @ BlobError::DigestMismatch { .. }) => {
-                return Err(self.reader.damaged(error.to_string()));
-            }
-            result => result?,
-        };
-        let staged = service.blobs.stage(&content).await?;
+        let staged = (self.reader.blob(&service.blobs, &options, digest, size)).await?;
         Ok(service.registry.add_blob(&target, &staged).await?)
     }
 

@@ -1,8 +1,9 @@
-//! Bundles: tar archives of packages, which are written and read as streams.
+//! Bundles: tar archives of packages or of [caches], which are written and read as streams.
 //!
 //! docs/packages/lifecycle.md describes the format. The order of the entries matters: each belongs
 //! to the `package.json` before it, and a version follows its content and its parts.
 
+mod caches;
 mod export;
 mod import;
 pub(crate) mod names;
@@ -11,13 +12,17 @@ mod report;
 mod upload;
 
 use bytes::Bytes;
+use chunking::BlobId;
 use platform_blobs::Blob;
 use registry_core::{AliasRecord, VersionRecord, Visibility};
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
+pub use self::caches::SiteData;
+pub(crate) use self::caches::{CacheQuery, ExpireSeries};
 pub(crate) use self::export::ExportQuery;
 pub(crate) use self::import::ImportQuery;
+pub(crate) use self::reader::Input;
 pub(crate) use self::report::{Problem, ProblemKind, Report};
 pub(crate) use self::upload::{Received, UploadQuery};
 
@@ -26,6 +31,9 @@ const FORMAT: &str = "devflow-packages";
 
 /// The version of the format. A new field that older servers may ignore does not change it.
 const FORMAT_VERSION: u32 = 1;
+
+/// The version of a bundle of caches, which a server that knows only packages must refuse.
+const CACHES_VERSION: u32 = 2;
 
 /// The unit of a tar archive.
 const BLOCK: usize = 512;
@@ -42,6 +50,15 @@ struct Start {
 struct End {
     /// The number of entries before this one.
     entries: u64,
+    /// For caches, the [`checksum`] of the JSON entries before this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    checksum: Option<String>,
+}
+
+/// Extends the checksum of a bundle's JSON entries. The other entries are named by their hashes.
+fn checksum(earlier: &str, path: &str, text: &[u8]) -> String {
+    let line = format!("{earlier} {path} {}", BlobId::of(text));
+    BlobId::of(line.as_bytes()).to_string()
 }
 
 /// The content of `package.json`.
@@ -71,7 +88,10 @@ pub(crate) struct Deletion {
 #[derive(Default)]
 pub(crate) struct Writer {
     entries: u64,
+    /// The number of the current package, or of the current part of caches.
     packages: u64,
+    /// The checksum so far, in a bundle of caches.
+    checksum: Option<String>,
 }
 
 /// Returns the zeros that follow an entry of this size.
@@ -83,10 +103,20 @@ fn padding(size: u64) -> Bytes {
 }
 
 impl Writer {
+    fn for_caches() -> Self {
+        Self {
+            checksum: Some(String::new()),
+            ..Self::default()
+        }
+    }
+
     pub(crate) fn start(&mut self) -> Bytes {
         let start = Start {
             format: FORMAT.to_owned(),
-            version: FORMAT_VERSION,
+            version: match self.checksum {
+                Some(_) => CACHES_VERSION,
+                None => FORMAT_VERSION,
+            },
         };
         self.json("bundle.json", &start)
     }
@@ -110,9 +140,14 @@ impl Writer {
     }
 
     pub(crate) fn end(&mut self) -> Bytes {
-        let entries = self.entries;
-        let end = self.json("end.json", &End { entries });
+        let (entries, checksum) = (self.entries, self.checksum.take());
+        let end = self.json("end.json", &End { entries, checksum });
         [&end[..], &[0; 2 * BLOCK]].concat().into()
+    }
+
+    fn items(&mut self, items: &impl Serialize) -> Bytes {
+        let path = format!("{}/items/{}.json", self.packages, self.entries);
+        self.json(&path, items)
     }
 
     /// Returns only the header. The content and its [`padding`] must follow.
@@ -126,6 +161,7 @@ impl Writer {
     fn json(&mut self, path: &str, value: &impl Serialize) -> Bytes {
         let text = serde_json::to_vec(value).expect("a record is plain data");
         let size = text.len() as u64;
+        self.checksum = (self.checksum.take()).map(|earlier| checksum(&earlier, path, &text));
         [self.header(path, size), text.into(), padding(size)]
             .concat()
             .into()

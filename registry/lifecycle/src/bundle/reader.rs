@@ -1,16 +1,25 @@
 //! Reading the entries of a tar archive from a request body.
 
 use bytes::Bytes;
+use chunking::BlobId;
 use frontend_core::request::BodyStream;
+use frontend_ui::form::Upload;
 use futures_util::StreamExt;
+use platform_blobs::{BlobError, Blobs, Expected, StagedBlob, WriteOptions};
 use serde::de::DeserializeOwned;
 
-use super::{BLOCK, padding};
+use super::{BLOCK, End, checksum, padding};
 use crate::error::{Error, Result};
 use crate::limits::{MAX_DISCARDED_BYTES, MAX_RECORD_BYTES};
 
-pub(super) struct Reader {
-    body: BodyStream,
+/// The bytes of a bundle.
+pub(crate) enum Input<'a> {
+    Body(BodyStream),
+    Form(Upload<'a>),
+}
+
+pub(super) struct Reader<'a> {
+    body: Input<'a>,
     buffer: Bytes,
     /// The bytes that have been taken from the body.
     offset: u64,
@@ -19,11 +28,13 @@ pub(super) struct Reader {
     /// The path of the current entry.
     pub(super) path: String,
     /// The number of entries so far, including the current one.
-    pub(super) entries: u64,
+    entries: u64,
+    /// The checksum of the JSON entries so far.
+    checksum: String,
 }
 
-impl Reader {
-    pub(super) fn new(body: BodyStream) -> Self {
+impl<'a> Reader<'a> {
+    pub(super) fn new(body: Input<'a>) -> Self {
         Self {
             body,
             buffer: Bytes::new(),
@@ -31,6 +42,7 @@ impl Reader {
             end: 0,
             path: String::new(),
             entries: 0,
+            checksum: String::new(),
         }
     }
 
@@ -83,24 +95,77 @@ impl Reader {
             return Ok(None);
         }
         while self.buffer.is_empty() {
-            self.buffer = match self.body.next().await {
-                Some(Ok(bytes)) => bytes,
-                Some(Err(error)) => return Err(self.truncated(&error.to_string())),
-                None => return Err(self.truncated("the rest is missing; copy or export it again")),
+            let next = match &mut self.body {
+                Input::Body(body) => body.next().await.transpose().map_err(|it| it.to_string()),
+                Input::Form(upload) => upload.chunk().await.map_err(|it| it.message),
             };
+            let missing = "the rest is missing; copy or export it again";
+            let next = next.map_err(|cause| self.truncated(&cause))?;
+            self.buffer = next.ok_or_else(|| self.truncated(missing))?;
         }
         let length = (self.end - self.offset).min(self.buffer.len() as u64);
         self.offset += length;
         Ok(Some(self.buffer.split_to(length as usize)))
     }
 
-    /// Parses the current entry.
-    pub(super) async fn json<T: DeserializeOwned>(&mut self) -> Result<T> {
+    /// Reads the current entry, which is JSON.
+    pub(super) async fn text(&mut self) -> Result<Vec<u8>> {
         if self.end - self.offset > MAX_RECORD_BYTES {
             return Err(self.damaged(format!("it is larger than {MAX_RECORD_BYTES} bytes")));
         }
         let text = self.rest().await?;
+        self.checksum = checksum(&self.checksum, &self.path, &text);
+        Ok(text)
+    }
+
+    /// Parses the current entry.
+    pub(super) async fn json<T: DeserializeOwned>(&mut self) -> Result<T> {
+        let text = self.text().await?;
         serde_json::from_slice(&text).map_err(|error| self.damaged(error.to_string()))
+    }
+
+    /// Parses the file name of an entry with content.
+    pub(super) fn digest(&self, name: &str) -> Result<BlobId> {
+        (name.parse()).map_err(|_| self.damaged("its name is not a hash"))
+    }
+
+    /// Verifies and stores the current entry.
+    pub(super) async fn blob(
+        &mut self,
+        blobs: &Blobs,
+        options: &WriteOptions,
+        digest: BlobId,
+        size: u64,
+    ) -> Result<StagedBlob> {
+        let expected = Expected {
+            sha256: Some(digest),
+            size: Some(size),
+            ..Expected::default()
+        };
+        let mut writer = blobs.writer(options, &expected).await?;
+        while let Some(bytes) = self.chunk().await? {
+            writer.write(bytes).await?;
+        }
+        let content = match writer.finish().await {
+            Err(error @ BlobError::DigestMismatch { .. }) => {
+                return Err(self.damaged(error.to_string()));
+            }
+            result => result?,
+        };
+        Ok(blobs.stage(&content).await?)
+    }
+
+    /// Compares the bundle with the current entry, which is `end.json`.
+    pub(super) async fn read_end(&mut self, has_checksum: bool) -> Result<()> {
+        let (read, actual) = (self.entries - 1, self.checksum.clone());
+        let End { entries, checksum } = self.json().await?;
+        if read != entries {
+            return Err(self.damaged(format!("it has {read} entries instead of {entries}")));
+        }
+        match has_checksum && checksum != Some(actual) {
+            true => Err(self.damaged("the entries before it do not have its checksum")),
+            false => Ok(()),
+        }
     }
 
     async fn rest(&mut self) -> Result<Vec<u8>> {

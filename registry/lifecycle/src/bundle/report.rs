@@ -24,6 +24,9 @@ pub(crate) struct Report {
     pub(crate) deleted: u64,
     /// Those that were not imported.
     pub(crate) skipped: u64,
+    /// The items of a bundle of caches, all of which were stored.
+    #[serde(default)]
+    pub(crate) cached: u64,
     /// The first 200 that were not imported.
     pub(crate) problems: Vec<Problem>,
 }

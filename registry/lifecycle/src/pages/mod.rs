@@ -1,6 +1,7 @@
-//! The pages at `/{owner}/-/package-rules`: rules, signing keys, the export, promotion and builds.
+//! The pages at `/{owner}/-/package-rules`: rules, signing keys, bundles, promotion and builds.
 
 mod builds;
+mod bundles;
 mod keys;
 mod overview;
 mod promotion;
@@ -37,7 +38,15 @@ type Service = Extension<Arc<Lifecycle>>;
 pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
         .route("/{owner}/-/package-rules", get(overview::show))
-        .route("/{owner}/-/package-rules/export", get(overview::export))
+        .route(
+            "/{owner}/-/package-rules/export",
+            get(bundles::export_packages),
+        )
+        .route(
+            "/{owner}/-/package-rules/export-caches",
+            post(bundles::export_caches),
+        )
+        .route("/{owner}/-/package-rules/import", post(bundles::import))
         .route("/{owner}/-/package-rules/keys", post(keys::submit))
         .route(
             "/{owner}/-/package-rules/promote",

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::registry_lifecycle::harness::{DAY, Site, digest};
 
-async fn export(site: &Site, query: &str) -> Vec<u8> {
+pub(crate) async fn export(site: &Site, query: &str) -> Vec<u8> {
     let response = site
         .get(&format!("/api/v1/registry/export/alice?{query}"))
         .await;
@@ -18,7 +18,7 @@ async fn export(site: &Site, query: &str) -> Vec<u8> {
     response.body
 }
 
-async fn send(site: &Site, query: &str, bundle: &[u8]) -> Response {
+pub(crate) async fn send(site: &Site, query: &str, bundle: &[u8]) -> Response {
     let request = Request::new("POST", &format!("/api/v1/registry/import/alice?{query}"));
     site.forge
         .send(request.by("alice").body("application/x-tar", bundle))
@@ -44,7 +44,7 @@ async fn import(site: &Site, bundle: &[u8]) -> String {
         .replace('"', "")
 }
 
-fn unpack(bundle: &[u8]) -> Vec<(String, Vec<u8>)> {
+pub(crate) fn unpack(bundle: &[u8]) -> Vec<(String, Vec<u8>)> {
     let mut entries = Vec::new();
     for entry in tar::Archive::new(bundle).entries().unwrap() {
         let (mut entry, mut content) = (entry.unwrap(), Vec::new());
@@ -54,7 +54,7 @@ fn unpack(bundle: &[u8]) -> Vec<(String, Vec<u8>)> {
     entries
 }
 
-fn pack(entries: &[(String, Vec<u8>)]) -> Vec<u8> {
+pub(crate) fn pack(entries: &[(String, Vec<u8>)]) -> Vec<u8> {
     let mut archive = tar::Builder::new(Vec::new());
     for (path, content) in entries {
         let mut header = tar::Header::new_gnu();
@@ -68,7 +68,7 @@ fn pack(entries: &[(String, Vec<u8>)]) -> Vec<u8> {
 }
 
 /// Sets a value in the first entry whose path contains `path`.
-fn edit(bundle: &[u8], path: &str, pointer: &str, value: Value) -> Vec<u8> {
+pub(crate) fn edit(bundle: &[u8], path: &str, pointer: &str, value: Value) -> Vec<u8> {
     let mut entries = unpack(bundle);
     let (_, content) = entries
         .iter_mut()
@@ -246,8 +246,8 @@ async fn a_truncated_or_damaged_bundle_is_an_error_and_leaves_no_partial_version
         (vec![b'x'; 4096], "not a package bundle"),
         (pack(&unpack(&bundle)[1..]), "not a package bundle"),
         (
-            edit(&bundle, "bundle.json", "/version", json!(2)),
-            "format version 2",
+            edit(&bundle, "bundle.json", "/version", json!(3)),
+            "format version 3",
         ),
         (
             edit(&bundle, "versions/", "/files", json!("none")),

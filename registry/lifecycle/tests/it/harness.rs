@@ -17,6 +17,7 @@ use registry_core::{
     RegistryModule, VersionState,
 };
 use registry_lifecycle::LifecycleModule;
+use registry_management::RegistriesModule;
 use registry_oci::OciModule;
 use registry_protocol::{Format, PackageServer, ProtocolModule};
 use registry_upstream::{UpstreamModule, Upstreams};
@@ -82,6 +83,7 @@ impl Site {
                 Box::new(UpstreamModule::new(&upstreams)),
                 Box::new(ProtocolModule::new(&server)),
                 Box::new(OciModule::new(state, &upstreams)),
+                Box::new(RegistriesModule::new(&server)),
                 Box::new(LifecycleModule::new(&server, http)),
             ]
         });

@@ -2,6 +2,7 @@
 
 mod builds;
 mod bundles;
+mod caches;
 mod harness;
 mod in_use;
 mod keys;

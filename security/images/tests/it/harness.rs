@@ -8,7 +8,7 @@ use platform_db::sql;
 use platform_outbound::{HttpClient, OutboundConfig};
 use platform_testkit::{Request, Response, api};
 use registry_core::{Registry, RegistryModule};
-use registry_lifecycle::LifecycleModule;
+use registry_lifecycle::{LifecycleModule, SiteData};
 use registry_management::{ManagementModule, RegistriesModule};
 use registry_oci::OciModule;
 use registry_protocol::{PackageServer, ProtocolModule};
@@ -86,6 +86,10 @@ impl Test {
             let packages = PackageServer::new(&upstreams, formats.leak());
             let advisories = advisories.with_poms(RegistryPoms::new(&packages));
             let firewall = Firewall::new(&scanner, &packages);
+            let site_data = SiteData {
+                advisories: Some(Arc::new(advisories.clone())),
+                actions: None,
+            };
             let modules: Vec<Box<dyn Module>> = vec![
                 Box::new(RegistryModule::new(&registry)),
                 Box::new(UpstreamModule::new(&upstreams)),
@@ -99,7 +103,7 @@ impl Test {
                 Box::new(ProtocolModule::new(&packages)),
                 Box::new(RegistriesModule::new(&packages)),
                 Box::new(ManagementModule::new(&packages)),
-                Box::new(LifecycleModule::new(&packages, http)),
+                Box::new(LifecycleModule::with_site_data(&packages, http, site_data)),
                 Box::new(OrgsModule::new(&findings.state)),
                 Box::new(firewall),
             ];

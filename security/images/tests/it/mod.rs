@@ -1,6 +1,7 @@
 //! Tests of image scans, on images that are built in code.
 
 mod audits;
+mod bundles;
 mod clients;
 mod copies;
 mod firewall;
