@@ -18,7 +18,7 @@ async function refuse({ api }, { advised, distribution }, version) {
   await api('PUT', `${REGISTRIES}/public/firewall`, advised ? { severity: 'high', distribution } : byLicense);
 }
 
-for (const name of process.env.E2E_CLIENTS?.match(/\S+/g) ?? Object.keys(clients)) {
+for (const name of process.env.E2E_CLIENTS?.match(/\S+/g)?.filter((it) => it !== 'disconnected') ?? Object.keys(clients)) {
   test(name, async (t) => {
     const client = clients[name];
     assert.ok(client, `there is no such client; use ${Object.keys(clients).join(', ')}`);

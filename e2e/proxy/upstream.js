@@ -21,6 +21,7 @@ export async function startUpstream(t) {
   const server = http.createServer(async (request, response) => {
     const name = decodeURIComponent(request.url.split('?')[0]);
     const file = files.get(name);
+    upstream.requests += 1;
     if (!file || upstream.mode === 'emptied') return response.writeHead(404).end();
     const { body, headers, isPackage } = file;
     const fails = upstream.mode === 'flaky' && !failed.has(name);
@@ -45,6 +46,7 @@ export async function startUpstream(t) {
   const upstream = {
     url: `http://127.0.0.1:${port}`,
     mode: 'slow',
+    requests: 0,
     /** The paths whose first request was failed. */
     failed,
     put: (name, body, headers = {}) => files.set(name, { body: Buffer.from(body), headers }),

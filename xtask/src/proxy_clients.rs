@@ -1,4 +1,5 @@
-//! `./dev clients proxy [CLIENT…]`: real builds through a virtual registry with a failing upstream.
+//! `./dev clients proxy [CLIENT…]`: real builds through a virtual registry with a failing upstream, and on a
+//! disconnected site.
 //!
 //! They run in a network namespace with only loopback, so that no client can go around the registry.
 
@@ -24,7 +25,7 @@ const MAVEN_GOAL: &str = "org.apache.maven.plugins:maven-compiler-plugin:3.13.0:
 
 /// `/run` is replaced, because containerd keeps files there whatever its settings.
 const SCRIPT: &str = r#"ip link set lo up && mount -t tmpfs run /run &&
-PATH="$0/bin:$PATH" exec node --test --test-reporter=spec e2e/proxy/builds.test.js"#;
+PATH="$0/bin:$PATH" exec node --test --test-reporter=spec --test-concurrency=1 e2e/proxy/*.test.js"#;
 
 pub(crate) fn run(clients: &[String]) -> Result<(), String> {
     setup::for_testing()?;

@@ -86,7 +86,7 @@ pub(crate) const SUITES: &[Suite] = &[
     suite("oci", 1, "./dev clients oci", "jepsen/src/clients/oci registry/core registry/oci").runs_with(clients::oci).needs("micromamba"),
     suite("packages", 60, "./dev clients packages", "registry xtask/src/package_clients").runs_with(package_clients::run_all)
         .needs("micromamba apk").may_skip(&["*: *_MIRROR_FILES is not set", "*: WINGET_OPENAPI does not name *"]),
-    suite("proxy", 11, "./dev clients proxy", "e2e/proxy/builds.test.js e2e/proxy registry").runs_with(proxy_clients::run).needs("micromamba"),
+    suite("proxy", 11, "./dev clients proxy", "e2e/proxy/builds.test.js e2e/proxy/disconnected.test.js e2e/proxy registry").runs_with(proxy_clients::run).needs("micromamba"),
 
     // CI and deployment.
     suite("ci", 30, "./dev clients ci", "ci e2e/ci.js").runs(ci_clients::run).needs("root micromamba go gem rpmbuild")
