@@ -116,7 +116,7 @@ const OWNER: &[Rule] = &[
     ("package-storage", &[("Package storage", "packages/storage")]),
     ("package-rules/keys", &[("Signing keys", "packages/signing-keys")]),
     ("package-rules/promote", &[("Promotion", "packages/promotion")]),
-    ("package-rules", &[("Retention and replication", "packages/lifecycle"), ("Promotion", "packages/promotion")]),
+    ("package-rules", &[("Retention and replication", "packages/lifecycle"), ("Promotion", "packages/promotion"), ("Disconnected sites", "packages/disconnected")]),
     ("packages/container/*/*/scan", &[("Container image scanning", "scanning/images")]),
     ("packages", &[("Packages", "packages")]),
     ("projects", &[("Project boards", "boards"), ("Filter syntax", "boards#filters")]),
