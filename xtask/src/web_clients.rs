@@ -22,10 +22,17 @@ pub(crate) fn run(names: &[String]) -> Result<(), String> {
             "/usr/bin/git-credential-oauth",
         )]));
     }
-    match tests.contains(&"schema") {
-        true => run_e2e(&tests, &[("E2E_SCHEMATHESIS", tools::schemathesis()?)]),
-        false => run_e2e(&tests, &[]),
+    let mut variables = Vec::new();
+    if tests.contains(&"schema") {
+        variables.push(("E2E_SCHEMATHESIS", tools::schemathesis()?));
     }
+    if tests.contains(&"publishing") {
+        let venv = tools::directory("publishing-clients")?;
+        tools::report(setup::packages(&[tools::VENV, ("jq", "/usr/bin/jq")]));
+        tools::python(&venv, &["twine==7.0.0", "uv==0.14.1"])?;
+        variables.push(("E2E_PYTHON_CLIENTS", venv.join("bin")));
+    }
+    run_e2e(&tests, &variables)
 }
 
 /// Runs the review by two people in Firefox.

@@ -54,7 +54,7 @@ pub(crate) const SUITES: &[Suite] = &[
     suite("manual", 1, "./dev clients web manual", "e2e/manual.test.js docs forge/manual"),
     suite("security", 2, "./dev clients web security", "e2e/security.test.js security/dashboard security/findings-ui security/scanners"),
     suite("apps", 1, "./dev clients web apps", "e2e/apps.test.js platform/domain/src/apps forge/orgs integrations/github/settings integrations/webhooks"),
-    suite("publishing", 1, "./dev clients web publishing", "e2e/publishing.test.js registry/management registry/trust"),
+    suite("publishing", 1, "./dev clients web publishing", "e2e/publishing.test.js docs/packages/trusted-publishing.md registry/management registry/trust"),
     suite("sdk", 1, "./dev clients web sdk", "e2e/sdk.test.js e2e/sdk ci/settings frontend forge integrations/gitea-extras review/pulls tracker/api"),
     suite("schema", 4, "./dev clients web schema", "e2e/schema.test.js ci frontend forge integrations registry/management review security tracker"),
     suite("replay", 2, "./dev clients web replay", "e2e/replay.test.js git/services review/merge").needs("$E2E_REPLAY_REPOSITORY"),
