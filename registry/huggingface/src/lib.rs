@@ -86,31 +86,50 @@ impl Format for HuggingFace {
             Some((repo, release)) => (repo.kind, repo.id(), release.version.as_str()),
             None => (Kind::Model, "NAMESPACE/NAME", MAIN),
         };
-        let (option, import, load) = match kind {
+        let (repo_type, option, import, load) = match kind {
             Kind::Model => (
+                "model",
                 "",
                 "transformers import AutoModel",
                 "model = AutoModel.from_pretrained",
             ),
             Kind::Dataset => (
+                "dataset",
                 " --repo-type dataset",
                 "datasets import load_dataset",
                 "data = load_dataset",
             ),
         };
-        let token = "export HF_TOKEN=\"$DEVFLOW_TOKEN\"";
-        let mut set_up = format!("export HF_ENDPOINT={}", setup.url);
-        if setup.is_private {
-            set_up = format!("{set_up}\n{token}");
+        let (url, token) = (setup.url, "HF_TOKEN=\"$DEVFLOW_TOKEN\"");
+        // Without either, the clients send their saved token for huggingface.co.
+        let (access, argument) = match setup.is_private {
+            true => (token, "os.environ[\"DEVFLOW_TOKEN\"]"),
+            false => ("HF_HUB_DISABLE_IMPLICIT_TOKEN=1", "False"),
+        };
+        let variables = format!("HF_ENDPOINT={url} {access}");
+        let mut install = format!("hf download {id}{option} --revision {revision}");
+        let mut code = format!("from {import}\n\n{load}(\"{id}\", revision=\"{revision}\")");
+        let mut steps = Vec::new();
+        if setup.is_hosted() {
+            install = format!("{variables} {install}");
+            code = format!(
+                "import os\nfrom huggingface_hub import snapshot_download\nfrom {import}\n\n\
+                 path = snapshot_download(\"{id}\", repo_type=\"{repo_type}\", revision=\"{revision}\",\n    \
+                 endpoint=\"{url}\", token={argument})\n{load}(path)"
+            );
+        } else {
+            steps.push(Instruction::commands(
+                "Set up",
+                format!("export {variables}"),
+            ));
         }
-        let install = format!("hf download {id}{option} --revision {revision}");
-        let code = format!("from {import}\n\n{load}(\"{id}\", revision=\"{revision}\")");
-        vec![
-            Instruction::commands("Set up", set_up),
+        let publish = format!("HF_ENDPOINT={url} {token} hf upload {id} .{option}");
+        steps.extend([
             Instruction::commands("Install", install),
             Instruction::file("Load", "main.py", code),
-            Instruction::commands("Publish", format!("{token}\nhf upload {id} .{option}")),
-        ]
+            Instruction::commands("Publish", publish),
+        ]);
+        steps
     }
 
     fn public_upstream(&self) -> Option<&'static str> {

@@ -170,9 +170,13 @@ impl Context {
             .ok_or_else(Error::sign_in)
     }
 
-    /// Whether the registry, or any local package in it, is hidden from anonymous clients.
+    /// Whether the registry, or any local package in it, is hidden from anonymous clients, who must then be asked
+    /// for credentials. They never are at the [public address](crate::Setup::read_url).
     #[boxed::future]
     pub async fn has_private_packages(&self) -> Result<bool> {
+        if self.site.url.ends_with(crate::format::PUBLIC_PATH) {
+            return Ok(false);
+        }
         let (owners, format) = (&self.source.owners, self.format.name());
         Ok(!self.source.is_public()
             || self

@@ -10,6 +10,9 @@ use runtime::Timestamp;
 
 use crate::{Context, Error, PackageIndex, Release, Result, Upstream, VersionState};
 
+/// The end of the address at which an owner's registry responds with 404, and not 401, to anonymous clients.
+pub(crate) const PUBLIC_PATH: &str = "/-/public";
+
 /// A package type: its names, version order, routes, upstream indexes and instructions.
 #[async_trait]
 pub trait Format: Debug + Send + Sync {
@@ -288,6 +291,23 @@ pub struct Setup<'a> {
     pub is_private: bool,
     /// The package and version to install. `None` asks for placeholders.
     pub package: Option<(&'a str, &'a Release)>,
+}
+
+impl Setup<'_> {
+    /// Whether the registry has only an owner's packages. Its instructions must leave the client's other sources in
+    /// use, whereas a remote or virtual registry takes their place.
+    pub fn is_hosted(&self) -> bool {
+        self.url.contains("/api/packages/")
+    }
+
+    /// Returns the address for a client that looks for every package in all its sources. Without a token it must not
+    /// get a 401 for those that the owner lacks, which would end its installs from other sources.
+    pub fn read_url(&self) -> String {
+        match self.is_hosted() && !self.is_private {
+            true => format!("{}{PUBLIC_PATH}", self.url),
+            false => self.url.to_owned(),
+        }
+    }
 }
 
 /// One step for a user. Commands take the token from `$DEVFLOW_TOKEN`.

@@ -255,13 +255,17 @@ async fn find_address(server: &PackageServer, path: &[String]) -> Result<Address
         })
     };
     let (named, segments) = match Vec::from_iter(path.iter().map(String::as_str))[..] {
-        ["api", "packages", owner, name, ..] => {
+        ["api", "packages", owner, name, ref rest @ ..] => {
             let (format, owner) = (format(name)?, owner.to_owned());
             return Ok(Address {
                 format,
                 owner,
                 named: None,
-                segments: 4,
+                segments: if rest.starts_with(&["-", "public"]) {
+                    6
+                } else {
+                    4
+                },
                 alias_path: None,
             });
         }

@@ -64,6 +64,7 @@ pub(super) const TYPES: &[Clients] = &[
     },
     Clients {
         names: &["nuget"],
+        debian: &[("zip", "/usr/bin/zip")],
         conda: &["dotnet-sdk=10.0.401"],
         ..NONE
     },

@@ -37,7 +37,7 @@ pub(super) fn instructions(setup: &Setup<'_>) -> Vec<Instruction> {
         (install.title, publish.title) = ("Install a provider", "Publish a provider");
         steps.extend([install, publish]);
         // An owner's own registry has no public providers to mirror.
-        if !url.contains("/api/packages/") {
+        if !setup.is_hosted() {
             steps.push(mirror(url, &credentials(setup, own_host)));
         }
     }
@@ -52,7 +52,10 @@ fn credentials(setup: &Setup<'_>, host: &str) -> String {
 }
 
 fn configure(title: &'static str, settings: &str) -> Instruction {
-    Instruction::commands(title, format!("cat >> ~/.terraformrc <<EOF\n{settings}EOF"))
+    Instruction::commands(
+        title,
+        format!("cat >> ~/.terraformrc <<EOF\n\n{settings}EOF"),
+    )
 }
 
 fn module(url: &str, host: &str, name: &str, version: &str) -> [Instruction; 2] {

@@ -104,23 +104,32 @@ impl Format for Vagrant {
         let provider = file.map(|it| Target::of(it).provider);
         let provider = provider.filter(|it| is_plain(it)).unwrap_or("PROVIDER");
         let url = setup.url;
-        let mut set_up = format!("export VAGRANT_SERVER_URL={url}");
+        let mut variables = format!("VAGRANT_SERVER_URL={url}");
         if setup.is_private {
-            set_up += " VAGRANT_CLOUD_TOKEN=\"$DEVFLOW_TOKEN\"";
+            variables += " VAGRANT_CLOUD_TOKEN=\"$DEVFLOW_TOKEN\"";
         }
-        let install =
+        let mut install =
             format!("vagrant box add {url}/{name} --box-version {version} --provider {provider}");
+        let mut steps = Vec::new();
+        if !setup.is_hosted() {
+            steps.push(Instruction::commands(
+                "Set up",
+                format!("export {variables}"),
+            ));
+        } else if setup.is_private {
+            install = format!("{variables} \\\n    {install}");
+        }
         let settings = format!("config.vm.box = \"{name}\"\nconfig.vm.box_url = \"{url}/{name}\"");
         let publish = format!(
             "echo \"Authorization: Bearer $DEVFLOW_TOKEN\" | curl --fail-with-body -H @- \\\n    \
              --upload-file package.box {url}/{name}/{version}/{provider}.box"
         );
-        vec![
-            Instruction::commands("Set up", set_up),
+        steps.extend([
             Instruction::commands("Install", install),
             Instruction::file("Use in a project", "Vagrantfile", settings),
             Instruction::commands("Publish", publish),
-        ]
+        ]);
+        steps
     }
 
     fn public_upstream(&self) -> Option<&'static str> {

@@ -128,7 +128,7 @@ impl Format for Cargo {
         });
         let with_token = format!("{index}\"\ncredential-provider = \"cargo:token\"");
         let log_in = format!("echo \"$DEVFLOW_TOKEN\" | cargo login --registry {label}");
-        let replacement = (!url.contains("/api/packages/")).then(|| {
+        let replacement = (!setup.is_hosted()).then(|| {
             let text = format!("[source.crates-io]\nreplace-with = \"{label}\"");
             Instruction::file("Use in place of crates.io", CONFIG, text)
         });

@@ -104,7 +104,7 @@ impl Format for Composer {
             (true, format!("repositories.{label} composer {url}")),
             // A remote or virtual registry takes the place of Packagist.
             (
-                !url.contains("/api/packages/"),
+                !setup.is_hosted(),
                 "repositories.packagist.org false".to_owned(),
             ),
             (url.starts_with("http:"), "secure-http false".to_owned()),

@@ -72,7 +72,7 @@ impl Format for Cran {
         let package = (setup.package).filter(|(_, it)| names::parse_version(&it.version).is_some());
         let (name, version) = package.map_or(("NAME", "VERSION"), |(name, it)| (name, &it.version));
         // R takes the highest version from any repository, so one with upstreams stands alone.
-        let mut profile = match url.contains("/api/packages/") {
+        let mut profile = match setup.is_hosted() {
             true => format!(
                 "options(repos = c(\"{label}\" = \"{url}\", getOption(\"repos\", c(CRAN = \"{CRAN}\"))))\n"
             ),
@@ -85,7 +85,7 @@ impl Format for Cran {
             let url = url::Url::parse(url).ok();
             let host = url.as_ref().and_then(|it| it.host_str()).unwrap_or("HOST");
             netrc = format!(
-                "\n(umask 077; echo \"machine {host} login token password $DEVFLOW_TOKEN\" >> ~/.Rnetrc)"
+                "\n(umask 077; printf '\\nmachine {host} login token password %s\\n' \"$DEVFLOW_TOKEN\" >> ~/.Rnetrc)"
             );
         }
         let exact = format!("Rscript -e 'remotes::install_version(\"{name}\", \"{version}\")'");
@@ -96,7 +96,7 @@ impl Format for Cran {
         vec![
             Instruction::commands(
                 "Set up",
-                format!("cat >> ~/.Rprofile <<'END'\n{profile}END{netrc}"),
+                format!("cat >> ~/.Rprofile <<'END'\n\n{profile}END{netrc}"),
             ),
             Instruction::commands(
                 "Install",

@@ -84,7 +84,7 @@ impl Format for Pub {
             .then(|| Instruction::commands("Set up", token.clone()));
         let mut steps = Vec::from_iter(set_up);
         steps.push(Instruction::commands("Install", add));
-        if !url.contains("/api/packages/") {
+        if !setup.is_hosted() {
             let export = format!("export PUB_HOSTED_URL={url}");
             steps.push(Instruction::commands("Use instead of pub.dev", export));
         }

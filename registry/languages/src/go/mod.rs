@@ -112,7 +112,7 @@ impl Format for Go {
         let (url, prefix) = (setup.url, module_prefix(setup.url));
         let (scheme, address) = url.split_once("://").unwrap_or_default();
         // An owner's registry has no upstreams, so the proxies that were set before follow it.
-        let others = if url.contains("/api/packages/") {
+        let others = if setup.is_hosted() {
             ",$(go env GOPROXY)"
         } else {
             ""

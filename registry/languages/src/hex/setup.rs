@@ -17,13 +17,25 @@ pub(super) fn instructions(setup: &Setup<'_>) -> Vec<Instruction> {
     let for_rebar = format!("{{deps, [{{{name}, \"{version}\"}}]}}.");
     let publish =
         format!("HEX_API_URL={url}/api HEX_API_KEY=\"$DEVFLOW_TOKEN\" mix hex.publish package");
-    vec![
+    let mut steps = vec![
         Instruction::commands("Set up Mix", mix(setup, &repository)),
         Instruction::file("Install with Mix", "mix.exs", for_mix),
         Instruction::commands("Set up rebar3", rebar(setup, &repository)),
         Instruction::file("Install with rebar3", "rebar.config", for_rebar),
-        Instruction::commands("Publish", publish),
-    ]
+    ];
+    if setup.is_hosted() {
+        let build = format!(
+            "REBAR_GLOBAL_CONFIG_DIR=\"{}\" rebar3 compile",
+            rebar_home(setup)
+        );
+        steps.push(Instruction::commands("Build with rebar3", build));
+    }
+    steps.push(Instruction::commands("Publish", publish));
+    steps
+}
+
+fn rebar_home(setup: &Setup<'_>) -> String {
+    format!("$HOME/.config/devflow/{}", setup.label)
 }
 
 fn if_private(setup: &Setup<'_>, text: &'static str) -> &'static str {
@@ -59,16 +71,15 @@ fn mix(setup: &Setup<'_>, repository: &str) -> String {
 /// rebar3 takes the address of `hexpm` only from `HEX_CDN`. The settings get a directory of their
 /// own, so that a shell without that variable does not send the token to hex.pm.
 fn rebar(setup: &Setup<'_>, repository: &str) -> String {
-    let (key, Setup { url, label, .. }) = (print_key(setup), setup);
-    let address = match repository {
-        DEFAULT_REPOSITORY => format!(" HEX_CDN={url}"),
-        _ => String::new(),
+    let (key, url, home) = (print_key(setup), setup.url, rebar_home(setup));
+    let export = match setup.is_hosted() {
+        true => String::new(),
+        false => format!("export REBAR_GLOBAL_CONFIG_DIR=\"{home}\" HEX_CDN={url}\n"),
     };
     let token = if_private(setup, "\n  repo_key => <<\"$DEVFLOW_TOKEN\">>,");
     format!(
-        "export REBAR_GLOBAL_CONFIG_DIR=\"$HOME/.config/devflow/{label}\"{address}\n\
-         mkdir -p -m 700 \"$REBAR_GLOBAL_CONFIG_DIR/.config/rebar3\"\n\
-         cat >\"$REBAR_GLOBAL_CONFIG_DIR/.config/rebar3/rebar.config\" <<END\n\
+        "{export}mkdir -p -m 700 \"{home}/.config/rebar3\"\n\
+         cat >\"{home}/.config/rebar3/rebar.config\" <<END\n\
          {{hex, [{{repos, [#{{name => <<\"{repository}\">>, repo_url => <<\"{url}\">>,{token}\n  \
          repo_public_key => <<\"$({key})\">>}}]}}]}}.\nEND"
     )

@@ -73,7 +73,7 @@ impl Format for LuaRocks {
         }
         let option = if version::is_development(version) {
             "--dev --server"
-        } else if url.contains("/api/packages/") {
+        } else if setup.is_hosted() {
             // An owner's rocks can depend on those of luarocks.org.
             "--server"
         } else {

@@ -48,7 +48,7 @@ pub(super) fn render(setup: &Setup<'_>) -> Vec<Instruction> {
          publishing.repositories.{}",
         maven(true)
     );
-    let mirror = (!url.contains("/api/packages/")).then(|| {
+    let mirror = (!setup.is_hosted()).then(|| {
         let fields = format!(
             "<id>{label}</id>\n    <mirrorOf>central</mirrorOf>\n    <url>{}</url>",
             escape_xml(url)

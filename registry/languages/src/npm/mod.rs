@@ -109,24 +109,39 @@ impl Format for Npm {
 
     fn instructions(&self, setup: &Setup<'_>) -> Vec<Instruction> {
         let url = format!("{}/", setup.url);
-        let scope = setup.package.and_then(|(name, _)| name.split_once('/'));
-        let key = scope.map_or("registry".into(), |(it, _)| format!("{it}:registry"));
-        let mut set_up = format!("npm config set {} {}", quote(&key), quote(&url));
+        let package = match setup.package {
+            Some((name, release)) => format!("{name}@{}", release.version),
+            None if setup.is_hosted() => format!("@{}/PACKAGE", setup.label),
+            None => "PACKAGE".to_owned(),
+        };
+        let key = match package.split_once('/').filter(|_| package.starts_with('@')) {
+            Some((scope, _)) => Some(format!("{scope}:registry")),
+            None => (!setup.is_hosted()).then(|| "registry".to_owned()),
+        };
+        let mut install = format!("npm install {}", quote(&package));
+        if key.is_none() {
+            install = format!(
+                "# Dependencies come from here too. To get public ones as well, use a virtual registry.\n\
+                 {install} --registry {}",
+                quote(&url)
+            );
+        }
+        let mut set_up =
+            Vec::from_iter(key.map(|it| format!("npm config set {} {}", quote(&it), quote(&url))));
         let mut publish = format!("npm publish --registry {}", quote(&url));
         let token_key = format!("{}:_authToken", url.split_once(':').map_or("", |it| it.1));
         let token = format!("npm config set {} \"$DEVFLOW_TOKEN\"", quote(&token_key));
         match setup.is_private {
-            true => set_up = format!("{set_up}\n{token}"),
+            true => set_up.push(token),
             false => publish = format!("{token}\n{publish}"),
         }
-        let package = (setup.package).map_or("PACKAGE".into(), |(name, release)| {
-            format!("{name}@{}", release.version)
-        });
-        vec![
-            Instruction::commands("Set up", set_up),
-            Instruction::commands("Install", format!("npm install {}", quote(&package))),
-            Instruction::commands("Publish", publish),
-        ]
+        let steps = [
+            ("Set up", set_up.join("\n")),
+            ("Install", install),
+            ("Publish", publish),
+        ];
+        let steps = steps.into_iter().filter(|(_, text)| !text.is_empty());
+        Vec::from_iter(steps.map(|(title, text)| Instruction::commands(title, text)))
     }
 
     fn public_upstream(&self) -> Option<&'static str> {

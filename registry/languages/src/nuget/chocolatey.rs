@@ -124,7 +124,10 @@ impl Format for Chocolatey {
 
     fn instructions(&self, setup: &Setup<'_>) -> Vec<Instruction> {
         let Setup { url, label, .. } = *setup;
-        let mut add = format!("choco source add --name {label} --source {url}/");
+        let mut add = format!(
+            "choco source add --name {label} --source {}/",
+            setup.read_url()
+        );
         if setup.is_private {
             add += " --user token --password $env:DEVFLOW_TOKEN";
         }

@@ -97,7 +97,7 @@ impl Format for NuGet {
     }
 
     fn instructions(&self, setup: &Setup<'_>) -> Vec<Instruction> {
-        let Setup { url, label, .. } = *setup;
+        let (url, label) = (setup.read_url(), setup.label);
         let mut add = format!("dotnet nuget add source {url}/index.json --name {label}");
         if url.starts_with("http:") {
             add += " --allow-insecure-connections";

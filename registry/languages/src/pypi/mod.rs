@@ -99,7 +99,7 @@ impl Format for PyPi {
         let url = setup.url;
         let index = match setup.is_private {
             true => url.replacen("://", "://__token__:$DEVFLOW_TOKEN@", 1),
-            false => url.to_owned(),
+            false => setup.read_url(),
         };
         let wanted = setup.package.and_then(|(name, release)| {
             let version = parse_version(&release.version).ok()?;
@@ -107,19 +107,23 @@ impl Format for PyPi {
         });
         let wanted = wanted.as_deref().unwrap_or("NAME");
         let login = "-u __token__";
-        let note = match url.contains("/api/packages/") {
-            true => "# This replaces PyPI. To install from both, use a virtual registry.\n",
-            false => "",
-        };
-        let steps = [
-            (
-                "Set up",
-                format!("{note}pip config --user set global.index-url \"{index}/simple/\""),
-            ),
-            (
-                "Install",
-                format!("pip install --index-url \"{index}/simple/\" {wanted}"),
-            ),
+        let (mut steps, mut pip) = (
+            Vec::new(),
+            format!("pip install --index-url \"{index}/simple/\" {wanted}"),
+        );
+        if setup.is_hosted() {
+            pip.insert_str(0, "# Dependencies come from here too. To get public ones as well, use a virtual registry.\n");
+        } else {
+            let text = format!("pip config --user set global.index-url \"{index}/simple/\"");
+            steps.push(Instruction::commands("Set up", text));
+        }
+        steps.push(Instruction::commands("Install", pip));
+        // uv saves the index without the token, tries it first for every package, and stops at a 401.
+        if setup.is_private {
+            let text = format!("echo \"$DEVFLOW_TOKEN\" | uv auth login {url} --token -");
+            steps.push(Instruction::commands("Set up uv", text));
+        }
+        let others = [
             (
                 "Install with uv",
                 format!("uv add --index \"{index}/simple/\" {wanted}"),
@@ -137,7 +141,8 @@ impl Format for PyPi {
                 ),
             ),
         ];
-        Vec::from(steps.map(|(title, text)| Instruction::commands(title, text)))
+        steps.extend(others.map(|(title, text)| Instruction::commands(title, text)));
+        steps
     }
 
     fn public_upstream(&self) -> Option<&'static str> {

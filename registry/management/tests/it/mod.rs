@@ -5,5 +5,6 @@ pub(crate) mod harness;
 mod linking;
 mod pages;
 mod registries;
+pub(crate) mod set_up;
 mod space;
 mod storage;

@@ -140,7 +140,7 @@ fn instructions(setup: &Setup<'_>) -> Vec<Instruction> {
         ),
         false => ("", url.to_owned(), 644),
     };
-    let key_title = match url.contains("/api/packages/") {
+    let key_title = match setup.is_hosted() {
         true => "Trust the key",
         false => "Trust the key, unless this is a remote",
     };

@@ -109,7 +109,7 @@ fn instructions(setup: &Setup<'_>) -> Vec<Instruction> {
         "curl -fsS{reader} -o {section}.key {url}/repository.key\n\
          sudo pacman-key --add {section}.key\n\
          sudo pacman-key --lsign-key $(gpg --show-keys --with-colons {section}.key | grep -A1 ^pub | grep ^fpr | cut -d: -f10)\n\
-         {note}sudo tee -a /etc/pacman.conf >/dev/null <<END\n\
+         {note}sudo tee -a /etc/pacman.conf >/dev/null <<END\n\n\
          [{section}]\nSigLevel = Required\nServer = {server}{path}/\\$arch\nEND"
     );
     let name = setup.package.map_or("PACKAGE", |(name, _)| name);
@@ -120,7 +120,7 @@ fn instructions(setup: &Setup<'_>) -> Vec<Instruction> {
         Instruction::commands("Install", format!("sudo pacman -Syu {section}/{name}")),
         Instruction::commands("Publish", publish),
     ];
-    if !url.contains("/api/packages/") {
+    if !setup.is_hosted() {
         let line = format!(
             "Server = {}/$repo/os/$arch",
             server.replace("$DEVFLOW_", "")

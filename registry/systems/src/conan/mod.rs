@@ -80,13 +80,13 @@ impl Format for Conan {
     }
 
     fn instructions(&self, setup: &Setup<'_>) -> Vec<Instruction> {
-        let (url, label) = (setup.url, setup.label);
+        let (url, label) = (setup.read_url(), setup.label);
         let reference = match setup.package {
             Some((name, release)) => reference::format(name, &release.version),
             None => "NAME/VERSION".to_owned(),
         };
         let log_in = format!("CONAN_PASSWORD=\"$DEVFLOW_TOKEN\" conan remote login {label} token");
-        let mut set_up = format!("conan remote add --force --index 0 {label} {url}");
+        let mut set_up = format!("conan remote add --index 0 {label} {url}");
         if setup.is_private {
             set_up += &format!("\n{log_in}");
         }

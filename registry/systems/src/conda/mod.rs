@@ -75,25 +75,24 @@ impl Format for Conda {
             Some((channel, name)) => (format!("{}/{channel}", setup.url), name),
             None => (setup.url.to_owned(), name),
         };
-        // Clients expand the variable when they read their configuration.
+        // Clients expand the variable themselves, so neither their settings nor their history hold the token.
         let channel = match setup.is_private {
             true => url.replacen("://", "://token:${DEVFLOW_TOKEN}@", 1),
             false => url.clone(),
         };
-        vec![
-            Instruction::file(
-                "Set up",
-                "~/.condarc",
-                format!("channel_priority: strict\nchannels:\n  - {channel}\n"),
-            ),
-            Instruction::commands("Install", format!("conda install '{name}=={version}'")),
-            Instruction::commands(
-                "Publish",
-                format!(
-                    "curl --fail-with-body --user \"token:$DEVFLOW_TOKEN\" --upload-file {name}-VERSION-BUILD.conda {url}/"
-                ),
-            ),
-        ]
+        let (mut steps, mut install) = (Vec::new(), format!("conda install '{name}=={version}'"));
+        if setup.is_hosted() {
+            install = format!("CONDA_CHANNELS='{channel}' {install}");
+        } else {
+            let text = format!("channel_priority: strict\nchannels:\n  - {channel}\n");
+            steps.push(Instruction::file("Set up", "~/.condarc", text));
+        }
+        let publish = format!(
+            "curl --fail-with-body --user \"token:$DEVFLOW_TOKEN\" --upload-file {name}-VERSION-BUILD.conda {url}/"
+        );
+        steps.push(Instruction::commands("Install", install));
+        steps.push(Instruction::commands("Publish", publish));
+        steps
     }
 
     fn public_upstream(&self) -> Option<&'static str> {

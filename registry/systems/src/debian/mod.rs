@@ -144,9 +144,12 @@ fn instructions(setup: &Setup<'_>) -> Vec<Instruction> {
     steps.push(format!(
         "{curl} {url}/repository.key | sudo tee {key} >/dev/null"
     ));
+    // Each source has its own file, and apt skips files with other characters in their names.
+    let is_other = |c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c);
+    let list = format!("devflow-{label}-{suite}-{component}-{kind}").replace(is_other, "-");
     steps.push(format!(
         "echo \"{kind} [signed-by={key}] {url} {suite} {component}\" | \
-         sudo tee /etc/apt/sources.list.d/devflow-{label}.list"
+         sudo tee /etc/apt/sources.list.d/{list}.list"
     ));
     steps.push("sudo apt-get update".to_owned());
     let publish = format!(

@@ -102,7 +102,7 @@ impl Format for Homebrew {
             Instruction::commands("Install", format!("brew install {label}/devflow/{name}")),
             Instruction::commands("Publish", publish),
         ]);
-        if !url.contains("/api/packages/") {
+        if !setup.is_hosted() {
             let mirror = format!("export HOMEBREW_API_DOMAIN={url}");
             steps.push(Instruction::commands(
                 "For a remote, instead of the tap",

@@ -7,6 +7,7 @@ use registry_testkit::harness::client::Shell;
 use registry_upstream::VirtualSettings;
 
 use super::{API, BASE};
+use crate::registry_management::set_up::follow_pages;
 
 /// Returns a shell whose clients use a registry and contact nothing else.
 fn start_shell(h: &Harness, base: &str) -> Option<Shell> {
@@ -76,14 +77,10 @@ async fn hf_uploads_with_xet_and_lfs_and_downloads_directly_and_through_a_remote
         .await;
 
     let commit = h.get(API).await.json()["sha"].as_str().unwrap().to_owned();
-    let [set_up, install] =
-        ["Set up", "Install"].map(|title| step(&h, title, "alice/demo", &commit));
+    let install = step(&h, "Install", "alice/demo", &commit);
     let compare = |folder: &str| format!("diff -r -x .cache -x .gitattributes model {folder}");
     shell
-        .run(&format!(
-            "{set_up}\n{install} --local-dir demo\n{}",
-            compare("demo")
-        ))
+        .run(&format!("{install} --local-dir demo\n{}", compare("demo")))
         .await;
     shell
         .run("hf cache verify alice/demo --local-dir demo")
@@ -216,4 +213,10 @@ async fn transformers_pushes_and_loads_a_model() {
     };
     python(&shell, TRANSFORMERS).await;
     assert_eq!(h.get(API).await.json()["library_name"], "transformers");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts hf in several new home directories"]
+async fn hf_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("huggingface", &["hf", "python"])).await;
 }

@@ -7,6 +7,7 @@ use registry_testkit::harness::{Harness, expect};
 use registry_upstream::VirtualSettings;
 
 use super::{BASE, chart, manifest, upload, upload_request};
+use crate::registry_management::set_up::follow_pages;
 
 fn start_shell(h: &Harness, programs: &[&str]) -> Option<Shell> {
     let mut shell = Shell::with(&[&["helm", "curl"][..], programs].concat())?;
@@ -234,4 +235,10 @@ async fn real_charts_are_published_and_installed() {
         &shell.run(script).await,
         &["app/charts/mariadb/", "dependencies/charts/mariadb/"],
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts helm in several new home directories"]
+async fn helm_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("helm", &["helm"])).await;
 }

@@ -9,6 +9,7 @@ use registry_testkit::harness::client::Shell;
 use tokio::net::{TcpListener, TcpStream};
 
 use super::{BASE, configuration, module, upload, upstream};
+use crate::registry_management::set_up::follow_pages;
 
 /// Installs the module of `main.tf` and prints its output.
 const APPLY: &str = "echo 'output \"text\" { value = module.this.text }' > output.tf
@@ -133,4 +134,10 @@ async fn tofu_gets_local_and_upstream_modules_from_a_virtual_registry() {
     }
     upstream.set_down(true);
     assert_eq!(shell.run(APPLY).await, "subnet");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts tofu in several new home directories"]
+async fn tofu_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("terraform", &["tofu"])).await;
 }

@@ -7,6 +7,7 @@ use registry_upstream::VirtualSettings;
 use serde_json::json;
 
 use super::{BASE, box_with, libvirt_box, upload};
+use crate::registry_management::set_up::follow_pages;
 
 /// Prints the disks of all installed boxes.
 const DISKS: &str = "find .vagrant.d/boxes -name disk.img | sort | xargs cat";
@@ -42,14 +43,16 @@ async fn vagrant_adds_and_updates_a_private_box() {
             ("base", &release),
         )
     };
-    let signed_in = |script: &str| format!("{}\n{script}", step("Set up"));
+    let signed_in = |script: &str| format!("VAGRANT_CLOUD_TOKEN=$DEVFLOW_TOKEN {script}");
     shell.write("package.box", libvirt_box("one "));
     shell.run(&step("Publish")).await;
     shell.fails(&step("Publish"), "already exists").await;
     upload(&h, "base/1.1.0/libvirt.box", libvirt_box("two")).await;
 
-    shell.fails(&step("Install"), "401").await;
-    let output = shell.run(&signed_in(&step("Install"))).await;
+    shell
+        .fails(step("Install").lines().last().unwrap(), "401")
+        .await;
+    let output = shell.run(&step("Install")).await;
     assert!(output.contains("comparing box checksum"), "{output}");
     assert_eq!(shell.run(DISKS).await, "one ");
     shell.run(&signed_in("vagrant box update --box base")).await;
@@ -89,4 +92,10 @@ async fn vagrant_adds_an_upstreams_box_by_its_short_name() {
         .run("vagrant box add acme/base --provider libvirt --box-version '~> 1.0'")
         .await;
     assert_eq!(shell.run(DISKS).await, "wanted");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts vagrant in several new home directories"]
+async fn vagrant_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("vagrant", &["vagrant"])).await;
 }

@@ -8,6 +8,7 @@ use registry_upstream::VirtualSettings;
 use serde_json::json;
 
 use super::{BASE, crate_with, manifest, publish_request};
+use crate::registry_management::set_up::follow_pages;
 
 const CONFIG: &str = ".cargo/config.toml";
 
@@ -254,4 +255,10 @@ async fn real_crates_resolve_as_on_crates_io() {
     shell
         .run("cd app; cargo fetch; diff ../expected.lock Cargo.lock")
         .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts cargo in several new home directories"]
+async fn cargo_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("cargo", &["cargo"])).await;
 }

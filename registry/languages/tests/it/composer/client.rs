@@ -8,6 +8,7 @@ use registry_upstream::VirtualSettings;
 use serde_json::json;
 
 use super::{BASE, package, publish, put, start_packagist};
+use crate::registry_management::set_up::follow_pages;
 
 fn start_shell(h: &Harness) -> Option<Shell> {
     let mut shell = Shell::with(&["composer", "git", "curl"])?;
@@ -187,4 +188,10 @@ async fn versions_are_normalised_and_ordered_as_composer_does() {
             .await,
         "21"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts composer in several new home directories"]
+async fn composer_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("composer", &["composer"])).await;
 }

@@ -5,6 +5,7 @@ use registry_testkit::harness::client::Shell;
 use registry_testkit::harness::{Harness, expect};
 
 use super::{BASE, description, source};
+use crate::registry_management::set_up::follow_pages;
 
 /// Returns a shell in which R has a library of its own and knows no repository.
 fn start_shell(h: &Harness) -> Option<Shell> {
@@ -124,4 +125,10 @@ async fn the_index_equals_that_of_write_packages() {
     }
     shell.write("compare.R", COMPARISON);
     shell.run("Rscript compare.R").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts R in several new home directories"]
+async fn r_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("cran", &["R"])).await;
 }

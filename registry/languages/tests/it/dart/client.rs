@@ -5,6 +5,7 @@ use registry_testkit::harness::{Harness, expect};
 use serde_json::json;
 
 use super::{BASE, archive, pubspec, upload};
+use crate::registry_management::set_up::follow_pages;
 
 /// Starts an upstream whose package `base` is discontinued, with 1.0.0 and the retracted 1.1.0.
 async fn start_upstream() -> Harness {
@@ -126,4 +127,10 @@ async fn dart_reports_discontinued_and_retracted_packages_of_a_remote() {
             "{output}"
         );
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts dart in several new home directories"]
+async fn dart_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("pub", &["dart"])).await;
 }

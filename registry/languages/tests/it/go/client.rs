@@ -12,6 +12,7 @@ use registry_upstream::VirtualSettings;
 
 use super::repository::push;
 use super::{BASE, module, put};
+use crate::registry_management::set_up::follow_pages;
 
 fn start_shell() -> Option<Shell> {
     let mut shell = Shell::with(&["go", "git", "curl", "zip"])?;
@@ -276,4 +277,10 @@ async fn real_modules_match_go_sum_when_published_again_and_through_a_remote() {
             .iter()
             .any(|(path, _)| path.contains("/tile/"))
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts go in several new home directories"]
+async fn go_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("go", &["go", "zip"])).await;
 }

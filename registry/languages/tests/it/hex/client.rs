@@ -6,6 +6,7 @@ use registry_testkit::harness::client::Shell;
 use registry_testkit::harness::upstream::StaticUpstream;
 
 use super::BASE;
+use crate::registry_management::set_up::follow_pages;
 
 /// Debian's rebar3 needs the Erlang that is installed beside it.
 const REBAR: &str = "PATH=$(dirname $(command -v rebar3)):$PATH rebar3";
@@ -72,7 +73,8 @@ async fn install(h: &Harness, shell: &Shell, registry: &str) -> String {
         "erlang/rebar.config",
         step(h, registry, "Install with rebar3"),
     );
-    let set_up = step(h, registry, "Set up rebar3");
+    let home = "export REBAR_GLOBAL_CONFIG_DIR=$HOME/.config/devflow/alice";
+    let set_up = format!("{home}\n{}", step(h, registry, "Set up rebar3"));
     let built = "test -f _build/default/lib/lib/ebin/lib_m.beam";
     shell
         .run(&format!("{set_up}\ncd erlang\n{REBAR} compile\n{built}"))
@@ -152,4 +154,16 @@ async fn clients_use_a_virtual_registry_and_a_remote_in_place_of_hexpm() {
         .await;
     shell.run("rm -r .hex/cache.ets .hex/packages").await;
     install(&h, &shell, &all).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts mix in several new home directories"]
+async fn mix_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("hex", &["mix"])).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts rebar3 in several new home directories"]
+async fn rebar3_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("hex", &["rebar3", "mix"])).await;
 }

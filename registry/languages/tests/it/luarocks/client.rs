@@ -8,6 +8,7 @@ use registry_testkit::harness::upstream::StaticUpstream;
 use registry_upstream::VirtualSettings;
 
 use super::{ALL, BASE, rockspec};
+use crate::registry_management::set_up::follow_pages;
 
 /// Prints the value of the installed module `app`.
 const RUN: &str =
@@ -140,4 +141,10 @@ async fn luarocks_installs_through_a_virtual_registry_from_a_server_that_luarock
         .await;
     shell.run(&step(&h, &all, "Install", ("app", ""))).await;
     assert_eq!(shell.run(RUN).await, "local and upstream\n");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts luarocks in several new home directories"]
+async fn luarocks_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("luarocks", &["luarocks"])).await;
 }

@@ -9,6 +9,7 @@ use registry_testkit::harness::{Harness, expect};
 use registry_upstream::VirtualSettings;
 
 use super::{BASE, put, texts};
+use crate::registry_management::set_up::follow_pages;
 
 /// The plugins of `mvn deploy`, whose default versions differ between releases of Maven.
 const PLUGINS: [(&str, &str); 6] = [
@@ -292,4 +293,10 @@ async fn gradle_publishes_and_installs_releases_and_snapshots() {
         let output = shell.run("cd app; gradle --info compileJava").await;
         assert!(output.contains(module), "{output}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts mvn in several new home directories"]
+async fn mvn_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("maven", &["mvn"])).await;
 }

@@ -9,6 +9,7 @@ use registry_upstream::VirtualSettings;
 use serde_json::{Value, json};
 
 use super::{BASE, publish, read};
+use crate::registry_management::set_up::follow_pages;
 
 /// Returns a shell whose clients use only the registry at `path`.
 fn shell(h: &Harness, path: &str, programs: &[&str]) -> Option<Shell> {
@@ -295,4 +296,9 @@ async fn real_packages_are_published_and_installed() {
         output.contains("added 16 packages") && output.ends_with("1.2.4\n"),
         "{output}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn npm_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("npm", &["npm"])).await;
 }

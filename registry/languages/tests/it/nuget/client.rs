@@ -8,6 +8,7 @@ use registry_upstream::VirtualSettings;
 use serde_json::Value;
 
 use super::{BASE, get_json, push};
+use crate::registry_management::set_up::follow_pages;
 
 /// The settings that keep the SDK from contacting other servers and from leaving processes behind.
 const VARIABLES: [(&str, &str); 9] = [
@@ -267,4 +268,10 @@ async fn real_packages_are_published_and_restored() {
             packages.len()
         );
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts dotnet in several new home directories"]
+async fn dotnet_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("nuget", &["dotnet", "zip"])).await;
 }

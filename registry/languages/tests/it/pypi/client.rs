@@ -7,6 +7,7 @@ use registry_testkit::harness::public::PublicRegistry;
 use registry_upstream::VirtualSettings;
 
 use super::{BASE, Distribution, json_index, sdist, wheel};
+use crate::registry_management::set_up::follow_pages;
 
 /// Returns a shell whose clients know no index but the one at `base`. Pip installs into `site`.
 fn shell(programs: &[&str], h: &Harness, base: &str) -> Option<Shell> {
@@ -86,8 +87,7 @@ async fn pip_installs_private_packages_with_extras_and_obeys_yanks() {
     shell
         .fails("pip install demo-lib", "No matching distribution")
         .await;
-    let set_up = step(&h, BASE, "Set up", "");
-    let pinned = format!("{set_up}; unset PIP_INDEX_URL; pip install --upgrade demo-lib==2.0");
+    let pinned = step(&h, BASE, "Install", "--upgrade demo-lib==2.0");
     assert!(shell.run(&pinned).await.contains("it loses data"));
     assert_eq!(shell.read("site/demo_lib.py"), b"VERSION = '2.0'\n");
 }
@@ -117,6 +117,12 @@ async fn pip_installs_through_a_virtual_registry() {
         output.contains("installed base-1.0 demo-lib-1.0"),
         "{output}"
     );
+    let set_up = step(&h, &all, "Set up", "");
+    shell
+        .run(&format!(
+            "{set_up}; unset PIP_INDEX_URL; pip install --upgrade base"
+        ))
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -203,6 +209,7 @@ async fn real_packages_are_published_and_installed() {
         ))
         .await;
     let install = step(&h, BASE, "Install", WANTED);
+    let install = install.lines().last().unwrap();
     shell
         .run(&format!(
             "uv venv; uv {install}; uv pip check; .venv/bin/python -c '{IMPORT}'"
@@ -214,4 +221,16 @@ async fn real_packages_are_published_and_installed() {
 fn change_wheel(shell: &Shell) {
     let changed = wheel("demo-lib", "1.0", "Summary: changed\n");
     shell.write(&format!("dist/{}", changed.file), changed.content);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts pip in several new home directories"]
+async fn pip_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("pypi", &["pip", "python3"])).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts uv in several new home directories"]
+async fn uv_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("pypi", &["uv", "python3"])).await;
 }

@@ -413,3 +413,24 @@ async fn a_token_for_names_as_written_publishes_and_lists_their_projects() {
         "{list}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_public_address_hides_private_packages_without_a_challenge() {
+    let h = Harness::start(crate::registry_languages::ALL).await;
+    wheel("hidden", "1.0", "").publish(&h).await;
+    h.publish_publicly().await;
+    wheel("open", "1.0", "").publish(&h).await;
+    for (name, usual, public) in [
+        ("open", 200, 200),
+        ("hidden", 401, 404),
+        ("missing", 401, 404),
+    ] {
+        expect(usual, h.forge.get(&format!("{BASE}/simple/{name}/")).await);
+        expect(
+            public,
+            h.forge
+                .get(&format!("{BASE}/-/public/simple/{name}/"))
+                .await,
+        );
+    }
+}

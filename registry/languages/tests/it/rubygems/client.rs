@@ -7,6 +7,7 @@ use registry_upstream::VirtualSettings;
 
 use super::index::ORDERED;
 use super::{BASE, gem, push};
+use crate::registry_management::set_up::follow_pages;
 
 /// Starts a shell whose clients know no registry but alice's.
 fn start_shell(h: &Harness) -> Option<Shell> {
@@ -282,4 +283,10 @@ async fn real_gems_are_published_and_installed() {
             &shell.path("").display().to_string(),
         );
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts gem in several new home directories"]
+async fn gem_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("rubygems", &["gem", "bundle"])).await;
 }

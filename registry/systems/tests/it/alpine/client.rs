@@ -7,6 +7,7 @@ use registry_testkit::harness::{Harness, expect};
 
 use super::upstream::{new_key, signature};
 use super::{BASE, INDEX, REMOTE, package, put};
+use crate::registry_management::set_up::follow_pages;
 
 /// Returns the instructions for the package `app`, as a script that starts with an empty system.
 fn script(h: &Harness, base: &str, is_private: bool, titles: &[&str]) -> String {
@@ -92,4 +93,10 @@ async fn apk_installs_from_private_virtual_and_remote_registries() {
             "last=0\nfor next in {versions}; do {compare}; last=$next; done"
         ))
         .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts apk in several new home directories"]
+async fn apk_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("alpine", &["apk"])).await;
 }

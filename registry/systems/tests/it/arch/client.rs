@@ -5,6 +5,7 @@ use registry_testkit::harness::client::Shell;
 use registry_testkit::harness::{Harness, expect};
 
 use super::{BASE, ORDER, entries, info, package};
+use crate::registry_management::set_up::follow_pages;
 
 /// Makes the programs work below `$HOME`, for root and for other users.
 const PROFILE: &str = r#"
@@ -146,4 +147,10 @@ async fn versions_are_ordered_as_by_vercmp() {
         versions.len() - 1,
         "{output}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts pacman in several new home directories"]
+async fn pacman_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("arch", &["pacman", "fakeroot", "gpg"])).await;
 }

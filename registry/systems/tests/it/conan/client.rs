@@ -5,6 +5,7 @@ use registry_testkit::harness::client::Shell;
 use registry_upstream::VirtualSettings;
 
 use super::BASE;
+use crate::registry_management::set_up::follow_pages;
 
 const RECIPE: &str = r#"from conan import ConanFile
 from conan.tools.files import copy, load, save
@@ -146,4 +147,10 @@ async fn conan_installs_through_a_virtual_registry_and_a_remote_whose_upstream_i
         .await;
     install(&shell, "'zlib/[>=1]'", "public").await;
     install(&shell, debug, "public").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts conan in several new home directories"]
+async fn conan_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("conan", &["conan"])).await;
 }

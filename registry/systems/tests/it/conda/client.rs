@@ -10,6 +10,7 @@ use serde_json::json;
 use sha2::{Digest, Sha256};
 
 use super::{manifest, tar_bz2};
+use crate::registry_management::set_up::follow_pages;
 
 fn package(name: &str, depends: &[&str]) -> Vec<u8> {
     let (mut index, path) = (manifest(name, "1.0"), format!("share/{name}"));
@@ -104,4 +105,10 @@ async fn conda_and_micromamba_install_through_a_virtual_registry() {
 #[ignore = "long: an index of over 400 MB"]
 async fn an_index_as_large_as_that_of_conda_forge_is_merged() {
     Box::pin(install_with_both_clients(750_000)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts conda in several new home directories"]
+async fn conda_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("conda", &["conda", "bzip2"])).await;
 }

@@ -9,6 +9,7 @@ use registry_testkit::suite::remote::connect;
 use registry_upstream::VirtualSettings;
 
 use super::{BASE, Debian, index, paragraphs};
+use crate::registry_management::set_up::follow_pages;
 use crate::registry_systems::distro::{
     ALL, Commands, REAL_PACKAGES, REMOTE, in_front_of, rotate, upload_all,
 };
@@ -249,4 +250,10 @@ async fn real_packages_are_installed_with_their_dependencies() {
         LD_LIBRARY_PATH=root/usr/lib/x86_64-linux-gnu root/usr/bin/jq -n '6 * 7'";
     let output = run(&shell, script).await;
     assert!(output.ends_with("\n13\n42\n"), "{output}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts apt-get in several new home directories"]
+async fn apt_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("debian", &["apt-get", "dpkg-deb", "gpgv"])).await;
 }

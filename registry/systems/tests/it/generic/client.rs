@@ -5,6 +5,7 @@ use registry_testkit::harness::client::Shell;
 use registry_upstream::VirtualSettings;
 
 use super::BASE;
+use crate::registry_management::set_up::follow_pages;
 
 const BUILD: &str = "
 plugins { id 'ivy-publish' }
@@ -50,4 +51,9 @@ async fn gradle_publishes_an_ivy_layout_and_resolves_a_range_through_a_remote() 
             .await;
     }
     assert_eq!(shell.read("out/tool-1.10.txt"), b"content");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn curl_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("generic", &["curl"])).await;
 }

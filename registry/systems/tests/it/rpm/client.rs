@@ -11,6 +11,7 @@ use registry_upstream::VirtualSettings;
 use roxmltree::{Document, Node};
 
 use super::{BASE, Rpm, list, upload};
+use crate::registry_management::set_up::follow_pages;
 use crate::registry_systems::distro::{
     ALL, Commands, REAL_PACKAGES, REMOTE, in_front_of, upload_all,
 };
@@ -283,4 +284,10 @@ async fn signed_packages_and_the_v6_format_are_accepted() {
         published >= 12 && listed.lines().count() == published,
         "{listed}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: starts dnf in several new home directories"]
+async fn dnf_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("rpm", &["dnf", "rpmbuild", "fakeroot"])).await;
 }
