@@ -59,6 +59,8 @@ pub enum OwnerChange<'a> {
     Transfer(&'a Repository, &'a Owner),
     /// The organisation deletes this custom property. It concerns all rulesets that select by it.
     DeleteProperty(&'a Owner, &'a str),
+    /// The organisation defines a custom property with this default. It concerns the site's rulesets that exclude it.
+    AddProperty(&'a Owner, &'a PropertyValues),
     /// The organisation changes the default of this custom property. It concerns the site's rulesets that select by it.
     ChangeDefault(&'a Owner, &'a str),
     /// The repository's custom properties get these values. It concerns the site's rulesets.

@@ -126,6 +126,12 @@ impl ProtectionSource for Source {
                 let lost = all.iter().find(|it| it.conditions.names_property(name));
                 lost.map(|it| lost_rule(it, "delete the property"))
             }
+            OwnerChange::AddProperty(owner, default) => {
+                let all = store.active_for_owner(owner).await?;
+                let mut of_site = all.iter().filter(|it| it.source == RulesetSource::Site);
+                let lost = of_site.find(|it| it.conditions.excludes_properties(default));
+                lost.map(|it| lost_rule(it, "set this default"))
+            }
             OwnerChange::ChangeDefault(owner, name) => {
                 let all = store.active_for_owner(owner).await?;
                 let mut of_site = all.iter().filter(|it| it.source == RulesetSource::Site);

@@ -11,7 +11,8 @@ use crate::organizations::Change;
 use crate::properties::definition::is_name;
 use crate::properties::values::SEPARATOR;
 use crate::properties::{
-    Definition, EditableBy, Problem, Properties, PropertyError, PropertyValue, ValueType,
+    Definition, EditableBy, Problem, Properties, PropertyError, PropertyValue, PropertyValues,
+    ValueType,
 };
 use crate::protection::OwnerChange;
 
@@ -103,8 +104,13 @@ impl Properties {
                 }
                 Some(_) => "custom_property.edit",
             };
-            let new_default = OwnerChange::ChangeDefault(organization, &new.name);
-            if old.is_some_and(|it| it.definition.default_value != new.default_value)
+            let default = new.default_value.clone().map(|it| (new.name.clone(), it));
+            let default: PropertyValues = default.into_iter().collect();
+            let new_default = match old {
+                Some(_) => OwnerChange::ChangeDefault(organization, &new.name),
+                None => OwnerChange::AddProperty(organization, &default),
+            };
+            if old.and_then(|it| it.definition.default_value.as_ref()) != new.default_value.as_ref()
                 && let Some(rule) = self.lost_rule(new_default).await?
             {
                 return Err(Problem::SelectedBy(rule.label).of(&new.name));

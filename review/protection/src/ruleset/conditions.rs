@@ -74,6 +74,11 @@ struct Property {
 }
 
 impl Property {
+    fn holds(&self, values: &PropertyValues) -> bool {
+        let mut wanted = self.property_values.iter();
+        wanted.any(|value| values.has(&self.name, value))
+    }
+
     fn validate(&self) -> Result<(), String> {
         if self.source.as_deref().is_some_and(|it| it != "custom") {
             return Err("this server selects only by properties whose source is custom".to_owned());
@@ -302,13 +307,15 @@ impl Conditions {
 
     /// Returns whether every included property has one of its values, and no excluded one does.
     pub(crate) fn matches_properties(&self, values: &PropertyValues) -> bool {
-        let holds = |it: &Property| {
-            it.property_values
-                .iter()
-                .any(|value| values.has(&it.name, value))
-        };
-        let lists = self.given.repository_property.as_ref();
-        lists.is_none_or(|it| it.include.iter().all(holds) && !it.exclude.iter().any(holds))
+        let lists = self.given.repository_property.iter();
+        let mut included = lists.flat_map(|it| &it.include);
+        included.all(|it| it.holds(values)) && !self.excludes_properties(values)
+    }
+
+    /// Returns whether an excluded property has one of its values.
+    pub(crate) fn excludes_properties(&self, values: &PropertyValues) -> bool {
+        let lists = self.given.repository_property.iter();
+        lists.flat_map(|it| &it.exclude).any(|it| it.holds(values))
     }
 
     /// Describes the refs for a list.

@@ -57,7 +57,19 @@ async fn an_owner_cannot_rename_transfer_or_delete_its_way_out_of_a_ruleset() {
             .assign(&prepared.unwrap(), slice::from_ref(&app))
             .await
     };
-    let of_site = add(&project, OF_SITE, document.clone()).await;
+    let mut with_exemption = document.clone();
+    with_exemption["conditions"]["repository_property"]["exclude"] =
+        json!([{ "name": "exempt", "property_values": ["yes"] }]);
+    let of_site = add(&project, OF_SITE, with_exemption).await;
+    for (default, is_allowed) in [("yes", false), ("no", true)] {
+        let exempt = Definition {
+            name: "exempt".to_owned(),
+            default_value: Some(PropertyValue::One(default.to_owned())),
+            ..Definition::default()
+        };
+        let defined = forge.properties.define(&app.owner, vec![exempt]).await;
+        assert_eq!(defined.is_ok(), is_allowed, "{default}");
+    }
     set(Editor::Owner, Some("gold")).await.unwrap();
     for value in [None, Some("silver")] {
         let refused = set(Editor::Owner, value).await;
