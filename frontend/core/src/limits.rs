@@ -5,6 +5,9 @@ use std::time::Duration;
 /// The size limit of a REST request body.
 pub const JSON_BYTES: usize = 1 << 20;
 
+/// How long the other frontends of a cluster may still serve a released file from their memory.
+pub const CLUSTER_GRACE: Duration = Duration::from_secs(60);
+
 /// Bytes of a rejected request's body that are discarded, so that the client reads the response.
 pub const DRAINED_BYTES: usize = 1 << 20;
 

@@ -6,6 +6,7 @@ use domain::Live;
 use git_store::{CacheError, GitStore};
 use platform_blobs::BlobError;
 use platform_blobs::Blobs;
+use platform_blobs::limits::SHORT_GRACE;
 use platform_jobs::Backlog;
 use platform_resources::Scheduler;
 use prometheus_client::registry::Registry;
@@ -18,6 +19,7 @@ use crate::admission::{Admission, Limits, RateLimits, Slots};
 use crate::auth::{FailureBudget, Throttle};
 use crate::config::CheckedConfig;
 use crate::content_purge::UnreachablePurge;
+use crate::limits::CLUSTER_GRACE;
 use crate::metrics::Metrics;
 use crate::reads::Reads;
 use crate::signed_token::SigningSecret;
@@ -166,6 +168,14 @@ impl AppState {
     /// Creates a pool for tasks that wait for other servers. One tenant can use `count` slots, and all twice as many.
     pub fn slots(&self, kind: &'static str, count: u32) -> Slots {
         Slots(self.workers(kind, 2 * count - 1))
+    }
+
+    /// Returns the shortest time for which a released blob must stay when its space is wanted at once.
+    pub fn short_grace(&self) -> Duration {
+        match self.config.is_beside_node {
+            true => SHORT_GRACE,
+            false => CLUSTER_GRACE,
+        }
     }
 
     /// Returns the deduplication domain in which an owner's new content is stored.

@@ -7,7 +7,6 @@ use std::time::Duration;
 use frontend_core::AppState;
 use frontend_core::cluster::ClusterSource;
 use frontend_core::error::error_chain;
-use platform_blobs::limits::SHORT_GRACE;
 use platform_db::DbError;
 use platform_jobs::{JobError, Progress};
 use tokio::sync::Notify;
@@ -18,9 +17,6 @@ const CLUSTER_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The time between two attempts while space stays low and nothing is deleted.
 const RETRY_INTERVAL: Duration = Duration::from_secs(3600);
-
-/// How long the other frontends of a cluster may still serve a released file from their memory.
-const CLUSTER_GRACE: Duration = Duration::from_secs(60);
 
 /// The lease by which one frontend's attempt keeps the others from starting theirs, and its duration.
 const RECLAIMING: &str = "reclaim";
@@ -241,11 +237,7 @@ impl Reclaimer {
 
     async fn collect(&self, cluster: &dyn ClusterSource) -> Result<(), JobError> {
         let (state, second) = (&self.state, Duration::from_secs(1));
-        let grace = if state.config.is_beside_node {
-            SHORT_GRACE
-        } else {
-            CLUSTER_GRACE
-        };
+        let grace = state.short_grace();
         // Purged repositories release their LFS objects here.
         for _ in 0..RECONCILE_ROUNDS {
             if !matches!(state.forge.reconcile().await, Ok(Progress::More)) {
