@@ -53,15 +53,28 @@ impl Registry {
     #[boxed::future]
     pub async fn delete_version(
         &self,
+        target: Authorized<Write>,
+        name: &str,
+        cascade: Cascade,
+    ) -> Result<(), RegistryError> {
+        self.delete_version_in_run(target, name, cascade, None)
+            .await
+    }
+
+    /// Like [`delete_version`](Self::delete_version), and marks all that goes with the id of a retention run.
+    #[boxed::future]
+    pub async fn delete_version_in_run(
+        &self,
         mut target: Authorized<Write>,
         name: &str,
         cascade: Cascade,
+        run: Option<i64>,
     ) -> Result<(), RegistryError> {
         RegistryError::require(crate::permission::authorize_deletion(&target.viewer))?;
         for _ in 0..MAX_ATTEMPTS {
             let version = self.version(&target, name).await?;
             let mut batch = self
-                .plan_delete(target.package()?, version, cascade)
+                .plan_delete(target.package()?, version, cascade, run)
                 .await?;
             let event = target
                 .event("package.delete_version")
@@ -83,6 +96,7 @@ impl Registry {
         package: &Package,
         root: Version,
         cascade: Cascade,
+        run: Option<i64>,
     ) -> Result<Batch, RegistryError> {
         let is_immutable =
             |version: &Version| version.is_tag() && package.immutable_tags.matches(&version.name);
@@ -116,7 +130,7 @@ impl Registry {
         let unmoved = "OR target_id IN ({ids})) AND id IN ({ids})";
         let mark = SqlBuilder::new(sql!(
             format!(
-                "UPDATE registry_versions SET deletion = $1, purge_after = $2, {} \
+                "UPDATE registry_versions SET deletion = $1, purge_after = $2, retention_run = $5, {} \
                  WHERE deletion IS NULL AND (target_id = $3",
                 stamp("changed", "$4")
             ),
@@ -124,6 +138,7 @@ impl Registry {
             self.db.now().plus(self.config.undelete_window),
             root_target,
             self.db.now(),
+            run,
         ))
         .push(with_ids(unmoved, ids.iter().copied()))
         .build();

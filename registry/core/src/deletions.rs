@@ -27,6 +27,8 @@ pub struct Deletions {
     pub since: Option<Timestamp>,
     /// The latest time of deletion.
     pub until: Option<Timestamp>,
+    /// The run of a retention rule that deleted them.
+    pub retention_run: Option<i64>,
 }
 
 impl Deletions {
@@ -55,6 +57,13 @@ impl Deletions {
         if let Some(name) = &self.name {
             let name_key = search_text(name).to_lowercase();
             query.push(sql!("AND p.name_key = $1", name_key));
+        }
+        if let Some(run) = self.retention_run {
+            query.push(match table {
+                "registry_versions" => sql!("AND d.retention_run = $1", run),
+                // No run deletes a package.
+                _ => sql!("AND 1 = 0"),
+            });
         }
         query
     }

@@ -392,7 +392,7 @@ impl<'a> Attempt<'a> {
         let db = &self.registry.db;
         self.batch.push(sql!(
             format!(
-                "UPDATE registry_versions SET deletion = $1, purge_after = $2, {} \
+                "UPDATE registry_versions SET deletion = $1, purge_after = $2, retention_run = NULL, {} \
              WHERE id = $3 AND deletion IS NULL AND NOT EXISTS (SELECT 1 FROM registry_edges e \
              JOIN registry_versions parent ON parent.id = e.parent_id \
              WHERE e.child_id = $3 AND parent.deletion IS NULL)",

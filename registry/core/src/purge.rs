@@ -101,8 +101,10 @@ impl Registry {
         let claim =
             "UPDATE registry_packages SET purge_after = 0 WHERE id = $1 AND purge_after <= $2";
         let mut batch = Batch::from(sql!(claim, id, now).guarded(Guard::Rows(1)));
+        // Tags and indexes are newer than what they need, so this order skips few rows.
         let roots = format!(
-            "SELECT v.id FROM registry_versions v WHERE v.package_id = $1 AND {NO_PARENT} LIMIT {PURGE_VERSIONS}"
+            "SELECT v.id FROM registry_versions v WHERE v.package_id = $1 AND {NO_PARENT} \
+             ORDER BY v.created DESC, v.id DESC LIMIT {PURGE_VERSIONS}"
         );
         let versions: Vec<VersionId> = self.db.fetch_all(sql!(roots, id)).await?;
         if versions.is_empty() {

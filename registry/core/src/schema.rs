@@ -16,6 +16,7 @@ pub const SCHEMA: Schema = Schema {
         ("unchecked metadata", UNCHECKED),
         ("partial indexes", PARTIAL_INDEXES),
         ("packages by id", PACKAGES_BY_ID),
+        ("retention runs", RETENTION_RUNS),
     ],
 };
 
@@ -189,3 +190,6 @@ const PARTIAL_INDEXES: &str =
 /// Lets a job page through an owner's packages.
 const PACKAGES_BY_ID: &str =
     "CREATE INDEX registry_packages_by_id ON registry_packages (owner_id, tombstone, id)";
+
+/// The run of a retention rule that made a version's last deletion; NULL if something else did.
+const RETENTION_RUNS: &str = "ALTER TABLE registry_versions ADD COLUMN retention_run BIGINT";

@@ -29,8 +29,8 @@ pub(crate) const DELETIONS_PER_RUN: usize = 100;
 /// The runs into which the job divides a large package.
 pub(crate) const BATCHES_PER_PACKAGE: usize = 10;
 
-/// How long after its last use a preview warns of the removal of a version.
-pub(crate) const RECENT_USE: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+/// The days for which a version stays after its last use, unless a rule sets `not_downloaded_days`.
+pub(crate) const IN_USE_DAYS: u32 = 7;
 
 /// The most packages that a preview examines.
 pub(crate) const MAX_PREVIEW_PACKAGES: usize = 2000;

@@ -100,8 +100,8 @@ pub(crate) struct Status {
     pub(crate) cursor: Option<i64>,
     /// The plan to which an unfinished retention run is limited.
     pub(crate) shown: Option<ShownPlan>,
-    /// The start of the latest retention run.
-    pub(crate) started: Option<Timestamp>,
+    /// The id of the latest retention run, which the versions that it deleted carry.
+    pub(crate) run: Option<i64>,
     /// The versions, images or builds that it removed.
     pub(crate) removed: u64,
     pub(crate) removed_tags: u64,

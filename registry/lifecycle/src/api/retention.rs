@@ -22,7 +22,9 @@ pub(super) struct PackageRetentionRule {
     status: PackageRuleStatus,
     /// Whether a run has begun and not ended.
     running: bool,
-    /// The number of versions, images or builds that the latest run removed.
+    /// The id of the latest run. A purge takes it as `retention_run`.
+    run_id: Option<i64>,
+    /// The number of versions, images or builds that it removed.
     removed: u64,
     /// The number of tags that it removed.
     removed_tags: u64,
@@ -37,6 +39,7 @@ impl From<Rule<Retention>> for PackageRetentionRule {
         Self {
             id: rule.id.0,
             running: rule.status.cursor.is_some(),
+            run_id: rule.status.run,
             removed: rule.status.removed,
             removed_tags: rule.status.removed_tags,
             removed_size: rule.status.removed_bytes,

@@ -1,9 +1,8 @@
 //! The form and the preview of a retention rule.
 
-use frontend_core::time::rfc3339;
 use frontend_ui::components::{Alert, Button, EmptyState, Heading, Pager, date, relative_time};
 use frontend_ui::form::{Field, Form};
-use frontend_ui::format::{byte_size, encode_query, plural};
+use frontend_ui::format::{byte_size, plural};
 use frontend_ui::icons;
 use frontend_ui::visitor::Visitor;
 use maud::{Markup, html};
@@ -11,7 +10,7 @@ use maud::{Markup, html};
 use super::describe_selection;
 use super::rule::{Context, Results, RulePage, Values};
 use crate::error::Result;
-use crate::limits::MAX_PREVIEW_PACKAGES;
+use crate::limits::{IN_USE_DAYS, MAX_PREVIEW_PACKAGES};
 use crate::retention::Retention;
 use crate::rules::{Access, Rule, RuleId};
 
@@ -33,13 +32,9 @@ fn is_site_administrator(visitor: &Visitor) -> bool {
 
 /// Returns the page on which a site administrator purges what a rule's last run has deleted.
 fn purge_path(access: &Access, rule: &Rule<Retention>) -> Option<String> {
-    let status = &rule.status;
-    let (start, end) = status.started.zip(status.last_success)?;
-    let [since, until] = [start, end].map(|time| encode_query(&rfc3339(time)));
-    let (owner, package_type) = (&access.owner().name, &rule.settings.package_type);
-    (status.cursor.is_none() && start <= end && status.removed_bytes > 0).then(|| {
-        format!("/{owner}/-/package-storage/purge?type={package_type}&since={since}&until={until}")
-    })
+    let (owner, status, run) = (&access.owner().name, &rule.status, rule.status.run?);
+    (status.cursor.is_none() && status.removed_bytes > 0)
+        .then(|| format!("/{owner}/-/package-storage/purge?retention_run={run}"))
 }
 
 /// Describes a rule's conditions in one or two sentences.
@@ -109,8 +104,8 @@ impl RulePage for Retention {
     fn fields(form: Form, values: &Values, _: bool) -> Form {
         let number =
             |name: &str, label: &str| Field::input("number", name, label).value(values.get(name));
-        let note = "A version is removed if it meets every condition that is filled in. Immutable versions, \
-             versions with a dist-tag, and those that clients get by default, such as latest, always stay.";
+        let note = "A version is removed if it meets every condition that is filled in. Versions in use, immutable ones, \
+             those with a dist-tag, and those that clients get by default, such as latest, always stay.";
         form.markup(html! { p { (note) } })
             .field(
                 number("keep_last", "Keep the last")
@@ -120,9 +115,10 @@ impl RulePage for Retention {
                 "For Maven. The rule then removes the older builds of each snapshot, for good, and no version.",
             ))
             .field(number("older_than_days", "Older than (days)"))
-            .field(number("not_downloaded_days", "Not used for (days)").hint(
-                "A download is a use, and so is a check of a version or tag by a client that already has it.",
-            ))
+            .field(number("not_downloaded_days", "Not used for (days)").hint(format!(
+                "A download is a use, and so is a check by a client that already has the version. \
+                 If this is empty, a version stays for {IN_USE_DAYS} days after its last use."
+            )))
             .field(
                 values
                     .text("remove_pattern", "Remove only versions matching")
@@ -158,8 +154,8 @@ impl RulePage for Retention {
             @if !preview.complete {
                 (Alert::warning(format!("Only {MAX_PREVIEW_PACKAGES} of the packages were examined. Running the rule from here covers these, and the daily run covers all.")))
             }
-            @if preview.recently_used > 0 && self.not_downloaded_days.is_none() {
-                (Alert::warning(format!("Used in the last seven days: {}. To keep what is in use, fill in “Not used for”.", plural(preview.recently_used, "version", "versions"))))
+            @if preview.kept_in_use > 0 {
+                (Alert::info(format!("Kept only because of recent use: {}.", plural(preview.kept_in_use, "version", "versions"))))
             }
             @if preview.held_elsewhere > 0 && is_site_administrator(page.visitor) {
                 p.small { "Of that space, " (byte_size(preview.held_elsewhere)) " stay on disk, because others store the same files." }

@@ -66,22 +66,26 @@ fn last_use(items: &[&Item]) -> Option<Timestamp> {
 }
 
 impl Plan<'_> {
-    /// Returns what the rule removes, oldest first.
+    /// Returns what the rule removes, oldest first, and the number of candidates that only their use keeps.
     pub(super) fn choose(
         &self,
         outline: &Outline,
         format: Option<&dyn Format>,
         protected: &Protected<'_>,
-    ) -> Vec<Removal> {
+    ) -> (Vec<Removal>, u64) {
         let is_pinned = |item: &&Item| {
             protected.contains(item) || (item.is_tag() && self.keep.matches(&item.version))
         };
         let mut staying = Vec::from_iter(outline.live().into_iter().filter(is_pinned));
-        let mut expired = Vec::new();
+        let (mut expired, mut in_use) = (Vec::new(), 0_u64);
         for (candidate, is_last) in self.mark_last(self.candidates(outline, format), format) {
-            match !is_last && self.has_expired(&candidate, outline, protected) {
-                true => expired.push(candidate),
-                false => staying.push(candidate.content),
+            let parts = outline.with_parts(&[candidate.content]);
+            let has_expired = !is_last && self.has_expired(&candidate, &parts, protected);
+            if has_expired && !self.is_in_use(last_use(&parts)) {
+                expired.push(candidate);
+            } else {
+                in_use += u64::from(has_expired);
+                staying.push(candidate.content);
             }
         }
         let needed = outline.with_parts(&staying).into_iter().map(|item| item.id);
@@ -105,7 +109,7 @@ impl Plan<'_> {
                 used: last_use(&parts),
             });
         }
-        removals
+        (removals, in_use)
     }
 
     /// Groups the names that the rule selects by their content. The newest content comes first.
@@ -172,23 +176,19 @@ impl Plan<'_> {
         marked
     }
 
-    /// Whether a candidate is old and unused enough, and has no protected part.
+    /// Whether a candidate is old enough, and has no protected part.
     fn has_expired(
         &self,
         candidate: &Candidate<'_>,
-        outline: &Outline,
+        parts: &[&Item],
         protected: &Protected<'_>,
     ) -> bool {
-        let (parts, published) = (
-            outline.with_parts(&[candidate.content]),
-            candidate.published(),
-        );
+        let published = candidate.published();
         let is_untagged =
             protected.package.package_type == CONTAINER && !candidate.names[0].is_tag();
-        let used = last_use(&parts).unwrap_or_default().max(published);
         (!is_untagged || self.now.since(published) >= PUSH_DURATION)
             && self.is_older(published, self.rule.older_than_days)
-            && self.is_older(used, self.rule.not_downloaded_days)
+            && self.is_older(published, self.rule.not_downloaded_days)
             && !parts.iter().any(|part| protected.contains(part))
     }
 }

@@ -34,7 +34,8 @@ pub(crate) struct Retention {
     pub(crate) keep_builds: Option<u32>,
     /// Removes only versions that were published more than this many days ago.
     pub(crate) older_than_days: Option<u32>,
-    /// Removes only versions that were neither published nor used for this many days.
+    /// Removes only versions that were neither published nor used for this many days. Without it, a version
+    /// stays for seven days after its last use.
     pub(crate) not_downloaded_days: Option<u32>,
     /// Removes only versions that match one of these patterns.
     pub(crate) remove_pattern: String,

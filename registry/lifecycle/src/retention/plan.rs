@@ -10,7 +10,7 @@ use runtime::Timestamp;
 use super::Retention;
 use super::expiry::Protected;
 use crate::error::{Result, invalid};
-use crate::limits::DAY;
+use crate::limits::{DAY, IN_USE_DAYS};
 use crate::module::Lifecycle;
 use crate::outline::{Item, Outline};
 use crate::selection::{CONTAINER, Patterns, Selection};
@@ -100,6 +100,8 @@ pub(super) struct Removals {
     pub(super) defaults: Vec<VersionId>,
     /// The versions and builds that were read to choose them.
     pub(super) examined: usize,
+    /// The versions and images that stay only because they are in use.
+    pub(super) in_use: u64,
 }
 
 impl Removals {
@@ -172,6 +174,12 @@ impl<'a> Plan<'a> {
     pub(super) fn is_older(&self, time: Timestamp, days: Option<u32>) -> bool {
         days.is_none_or(|days| self.now.since(time) > DAY * days)
     }
+
+    /// Whether a last use is too recent for the rule to remove the version, whatever its other conditions say.
+    pub(super) fn is_in_use(&self, used: Option<Timestamp>) -> bool {
+        let days = self.rule.not_downloaded_days.unwrap_or(IN_USE_DAYS);
+        used.is_some_and(|time| !self.is_older(time, Some(days)))
+    }
 }
 
 impl Lifecycle {
@@ -192,8 +200,10 @@ impl Lifecycle {
         for rollout in self.registry.rollouts(package.id).await?.list() {
             versions.extend([rollout.from, rollout.version]);
         }
+        let (list, in_use) = plan.choose(&outline, format, &Protected { package, versions });
         Ok(Removals {
-            list: plan.choose(&outline, format, &Protected { package, versions }),
+            list,
+            in_use,
             defaults: defaults.iter().map(|item| item.id).collect(),
             examined: outline.items.len(),
         })

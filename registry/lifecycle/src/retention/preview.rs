@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::Retention;
 use super::plan::{Extent, Plan, Removal};
 use crate::error::Result;
-use crate::limits::{MAX_PREVIEW_PACKAGES, RECENT_USE};
+use crate::limits::MAX_PREVIEW_PACKAGES;
 use crate::module::Lifecycle;
 use crate::rules::Access;
 
@@ -76,8 +76,8 @@ pub(crate) struct Preview {
     pub(crate) total_tags: u64,
     /// The bytes that the owner's storage shrinks by once they are purged.
     pub(crate) total_size: u64,
-    /// The number of them that were used in the last seven days.
-    pub(crate) recently_used: u64,
+    /// The versions or images that stay only because they are in use.
+    pub(crate) kept_in_use: u64,
     /// False if the rule covers more packages than a preview examines.
     pub(crate) complete: bool,
     /// A text that names all of this. A run that is given it removes nothing else.
@@ -91,8 +91,6 @@ pub(crate) struct Preview {
 
 impl Preview {
     fn add(&mut self, package: &Package, removal: &Removal, slice: Slice) {
-        let is_recent = |time| self.shown.time.since(time) < RECENT_USE;
-        self.recently_used += u64::from(removal.used.is_some_and(is_recent));
         self.total_versions += u64::from(removal.has_content);
         self.total_tags += removal.count_tags();
         for name in &removal.names {
@@ -139,6 +137,7 @@ impl Lifecycle {
         let mut set = RemovalSet::default();
         for package in &packages {
             let removals = Box::pin(self.removals(&plan, package)).await?;
+            preview.kept_in_use += removals.in_use;
             if !removals.list.is_empty() {
                 (preview.shown.packages).insert(package.id.0, removals.fingerprint());
             }

@@ -69,8 +69,8 @@ impl Retain {
 }
 
 impl Status {
-    fn begin_run(&mut self, now: Timestamp) {
-        (self.cursor, self.started, self.shown) = (Some(0), Some(now), None);
+    fn begin_run(&mut self, id: i64) {
+        (self.cursor, self.run, self.shown) = (Some(0), Some(id), None);
         (self.removed, self.removed_tags, self.removed_bytes) = (0, 0, 0);
     }
 
@@ -109,7 +109,7 @@ impl Lifecycle {
         if preview.plan != plan {
             return Err(Error::PlanChanged);
         }
-        status.begin_run(self.db.now());
+        status.begin_run(self.db.new_id());
         status.shown = Some(preview.shown);
         let event = event::<Retention>("package_rule.run", access, id);
         let mut batch = Batch::from(vec![write_status(id, &status), event.statement(&self.db)]);
@@ -129,7 +129,7 @@ impl Lifecycle {
             return Ok(());
         }
         if status.cursor.is_none() {
-            status.begin_run(self.db.now());
+            status.begin_run(self.db.new_id());
         }
         self.registry.flush_downloads().await;
         let mut plan = Plan::new(self, rule.owner_id, &rule.settings)?;
@@ -157,6 +157,8 @@ impl Lifecycle {
                 if done >= allowance || (done > 0 && clock.monotonic() > deadline) {
                     return Ok(());
                 }
+                // A large package takes minutes, in which clients may use what was chosen.
+                self.registry.flush_downloads().await;
                 let (count, is_valid) = match self.are_offered(&removals.defaults).await? {
                     true => {
                         self.remove_all((rule.owner_id, &plan), package, chunk, status)
@@ -190,10 +192,10 @@ impl Lifecycle {
         let (mut all, mut left) = (RemovalSet::default(), RemovalSet::default());
         removals.iter().for_each(|it| it.add_to(&mut all));
         let mut bytes = self.registry.freed_bytes(owner, &all).await?.bytes;
-        let (mut count, mut is_valid) = (0, true);
+        let (run, mut count, mut is_valid) = (status.run, 0, true);
         for removal in removals {
             if is_valid {
-                match Box::pin(self.remove(plan, package, removal)).await {
+                match Box::pin(self.remove(plan, package, removal, run)).await {
                     Ok(true) => {
                         count += 1;
                         status.count(package, removal);
@@ -217,7 +219,13 @@ impl Lifecycle {
     }
 
     /// Deletes a build, a version or the tags of an image. Returns false if one has changed since it was chosen.
-    async fn remove(&self, plan: &Plan<'_>, package: &Package, removal: &Removal) -> Result<bool> {
+    async fn remove(
+        &self,
+        plan: &Plan<'_>,
+        package: &Package,
+        removal: &Removal,
+        run: Option<i64>,
+    ) -> Result<bool> {
         let registry = &self.registry;
         for name in &removal.names {
             let target = registry.open_for_job(package.key()).await?;
@@ -233,7 +241,7 @@ impl Lifecycle {
                         return Ok(false);
                     }
                     registry
-                        .delete_version(target, &name.version, *cascade)
+                        .delete_version_in_run(target, &name.version, *cascade, run)
                         .await?;
                 }
             }
@@ -241,18 +249,17 @@ impl Lifecycle {
         Ok(true)
     }
 
-    /// Whether a version or tag has been neither changed nor aliased, nor used if the rule asks that.
+    /// Whether a version or tag has not been changed, used, aliased, tagged or listed by an index since it was chosen.
     async fn is_unchanged(&self, plan: &Plan<'_>, name: &Name) -> Result<bool> {
         let query = "SELECT t.downloaded AS used, v.changed FROM registry_versions v \
              JOIN registry_versions t ON t.id = v.target_id WHERE v.id = $1 AND v.deletion IS NULL \
              AND NOT EXISTS (SELECT 1 FROM registry_aliases a \
-             WHERE a.package_id = v.package_id AND a.version = v.version)";
+             WHERE a.package_id = v.package_id AND a.version = v.version) \
+             AND NOT EXISTS (SELECT 1 FROM registry_edges e JOIN registry_versions parent ON parent.id = e.parent_id \
+             WHERE e.child_id = v.id AND parent.deletion IS NULL)";
         let found: Option<(Option<Timestamp>, Timestamp)> =
             self.db.fetch_optional(sql!(query, name.id)).await?;
-        Ok(found.is_some_and(|(used, changed)| {
-            changed == name.changed
-                && plan.is_older(used.unwrap_or_default(), plan.rule.not_downloaded_days)
-        }))
+        Ok(found.is_some_and(|(used, changed)| changed == name.changed && !plan.is_in_use(used)))
     }
 
     /// Whether none of these versions has been deleted or yanked, which would make another the default.

@@ -1,7 +1,7 @@
 //! What retention must keep: images by content, used and default versions, and all that a preview did not show.
 
-use platform_testkit::Request;
-use registry_core::Config;
+use platform_testkit::{Browser, Request};
+use registry_core::{Config, Deletions};
 use serde_json::{Value, json};
 
 use super::harness::{ALL_FORMATS, DAY, Site};
@@ -111,13 +111,17 @@ async fn the_tags_of_an_image_count_once_and_moving_tags_take_no_place() {
 }
 
 #[tokio::test]
-async fn a_check_of_a_version_is_a_use_but_no_download() {
+async fn a_check_of_a_version_keeps_it_from_every_rule_but_is_no_download() {
     let site = Site::start().await;
+    for (name, kind) in [("images", "container"), ("jvm", "maven")] {
+        let registry = json!({"name": name, "type": kind, "kind": "virtual"});
+        site.api("POST /registries/alice", registry, 201).await;
+    }
     let cached = site.push_image("cached", "cached", None).await;
-    for tag in ["running", "pushed", "unused"] {
+    for tag in ["running", "virtual", "pushed", "unused"] {
         site.push_image(tag, tag, None).await;
     }
-    site.publish("maven/org:lib", "1-SNAPSHOT 2-SNAPSHOT 3")
+    site.publish("maven/org:lib", "0-SNAPSHOT 1-SNAPSHOT 2-SNAPSHOT 3")
         .await;
     site.pass(40 * DAY).await;
     let manifest =
@@ -128,6 +132,9 @@ async fn a_check_of_a_version_is_a_use_but_no_download() {
     let bearer = format!("Bearer {}", token.json()["token"].as_str().unwrap());
     let etag = cached["digest"].to_string();
     let metadata = Request::get("/api/packages/alice/maven/org/lib/1-SNAPSHOT/maven-metadata.xml");
+    let virtual_tag = Request::new("HEAD", "/v2/alice/images/app/manifests/virtual");
+    let virtual_metadata =
+        Request::get("/api/registries/alice/jvm/org/lib/0-SNAPSHOT/maven-metadata.xml");
     for (request, status) in [
         (manifest("HEAD", "running").by("alice"), 200),
         (
@@ -141,12 +148,67 @@ async fn a_check_of_a_version_is_a_use_but_no_download() {
             200,
         ),
         (metadata.by("alice"), 200),
+        (virtual_tag.by("alice"), 200),
+        (virtual_metadata.by("alice"), 200),
     ] {
         assert_eq!(site.forge.send(request).await.status, status);
     }
-    let rule = json!({"not_downloaded_days": 30});
-    assert_eq!(preview(&site, rule).await, "pushed unused 2-SNAPSHOT");
+    let (by_use, by_count) = (json!({"not_downloaded_days": 30}), json!({"keep_last": 1}));
+    let unused = "pushed unused 2-SNAPSHOT";
+    for rule in [
+        by_use.clone(),
+        json!({"older_than_days": 30}),
+        json!({"remove_pattern": "*"}),
+    ] {
+        assert_eq!(preview(&site, rule).await, unused);
+    }
     assert_eq!(site.count("registry_versions WHERE downloads > 0").await, 0);
+    for (days, total, kept) in [(6, 2, 5), (2, 7, 0)] {
+        site.pass(days * DAY).await;
+        let shown = site
+            .api("POST /retention/alice/preview", by_count.clone(), 200)
+            .await;
+        assert_eq!([&shown["total"], &shown["kept_in_use"]], [total, kept]);
+    }
+    assert_eq!(preview(&site, by_use).await, unused);
+}
+
+#[tokio::test]
+async fn the_purge_of_a_run_covers_only_what_that_run_deleted() {
+    let site = Site::start().await;
+    site.publish("npm/ui", "1.0.0 2.0.0 3.0.0 4.0.0").await;
+    let path = save(&site, json!({"keep_last": 1})).await;
+    // The clock stands still, so all deletions have the same time.
+    site.delete("npm/ui", "1.0.0").await;
+    site.api(&format!("POST {path}/run"), Value::Null, 202)
+        .await;
+    site.forge.run_jobs().await;
+    let package = site.open("npm/ui").await;
+    site.registry
+        .restore_version(&package, "2.0.0")
+        .await
+        .unwrap();
+    site.delete("npm/ui", "2.0.0").await;
+
+    let run = site.api(&format!("GET {path}"), Value::Null, 200).await["run_id"].as_i64();
+    site.forge.account("admin", true).await;
+    let admin = Browser::sign_in(&site.forge, "admin").await;
+    let page = admin.page("/alice/-/package-rules").await;
+    assert!(
+        page.contains(&format!("/purge?retention_run={}", run.unwrap())),
+        "{page}"
+    );
+    let selection = Deletions {
+        retention_run: run,
+        ..Deletions::default()
+    };
+    site.registry
+        .end_undelete_windows(&selection)
+        .await
+        .unwrap();
+    site.registry.purge_due().await.unwrap();
+    let left = site.texts("SELECT version FROM registry_versions").await;
+    assert_eq!(left, ["1.0.0", "2.0.0", "4.0.0"]);
 }
 
 #[tokio::test]

@@ -42,13 +42,15 @@ async fn a_version_is_removed_if_it_meets_all_conditions() {
     let site = Site::start().await;
     site.publish("npm/web_ui", "1.0.0 1.1.0-rc.1 1.1.0").await;
     site.publish("pypi/web-api", "0.3 0.2").await;
-    site.pass(30 * DAY).await;
-    site.publish("npm/web_ui", "2.0.0-rc.1 2.0.0").await;
-    site.publish_files("pypi/web-api", "0.3", &[("late", b"late")])
-        .await;
+    site.pass(20 * DAY).await;
     let access = site.open::<Read>("npm/web_ui").await;
     let used = site.registry.version(&access, "1.0.0").await.unwrap();
     site.registry.count_version(used.package_id, used.id);
+    site.registry.flush_downloads().await;
+    site.pass(10 * DAY).await;
+    site.publish("npm/web_ui", "2.0.0-rc.1 2.0.0").await;
+    site.publish_files("pypi/web-api", "0.3", &[("late", b"late")])
+        .await;
     for (rule, expected) in [
         (
             json!({"keep_last": 1}),
@@ -60,7 +62,7 @@ async fn a_version_is_removed_if_it_meets_all_conditions() {
         (json!({"keep_last": 1, "name": "web%"}), ""),
         (json!({"older_than_days": 29}), "0.2 1.0.0 1.1.0-rc.1 1.1.0"),
         (json!({"older_than_days": 31}), ""),
-        (json!({"not_downloaded_days": 7}), "0.2 1.1.0-rc.1 1.1.0"),
+        (json!({"not_downloaded_days": 14}), "0.2 1.1.0-rc.1 1.1.0"),
         (json!({"remove_pattern": "*-RC.*"}), "1.1.0-rc.1 2.0.0-rc.1"),
         (json!({"keep_pattern": "0.* 1.*"}), "2.0.0-rc.1"),
         (

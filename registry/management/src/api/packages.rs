@@ -9,14 +9,34 @@ use frontend_core::permission::Read;
 use frontend_core::time::rfc3339;
 use http::StatusCode;
 use platform_db::{Page, Slice};
-use registry_core::Package;
 use registry_core::pages::RecentDownloads;
+use registry_core::{Package, RegistryError};
+use serde::Deserialize;
 
 use crate::api::model::{
     DailyDownloads, IdPath, NamePath, RegistryPackage, RegistryPackageDetail, RegistryPackageStats,
 };
 use crate::packages::{Filter, Order, Packages};
 use crate::versions::Versions;
+
+/// The request for another order, which these lists do not have.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct SortQuery {
+    sort: String,
+}
+
+impl SortQuery {
+    fn refuse(&self) -> Result<(), RegistryError> {
+        match self.sort.is_empty() {
+            true => Ok(()),
+            false => Err(RegistryError::Invalid {
+                field: "sort",
+                rule: "this list has a fixed order; /registry/space/{owner}/packages sorts by size, last use or name",
+            }),
+        }
+    }
+}
 
 fn respond(packages: &Packages, paging: &Paging, page: &Page<Package>) -> Response {
     let items = page
@@ -40,8 +60,10 @@ fn respond(packages: &Packages, paging: &Paging, page: &Page<Package>) -> Respon
 pub(super) async fn search(
     packages: Packages,
     Query(filter): Query<Filter>,
+    Query(sort): Query<SortQuery>,
     paging: Paging,
 ) -> Result<Response, ApiError> {
+    sort.refuse()?;
     let page = packages
         .search(&filter, Order::BestMatch, paging.slice())
         .await?;
@@ -60,8 +82,10 @@ pub(super) async fn search(
 pub(super) async fn list(
     packages: Packages,
     Query(filter): Query<Filter>,
+    Query(sort): Query<SortQuery>,
     paging: Paging,
 ) -> Result<Response, ApiError> {
+    sort.refuse()?;
     let page = packages
         .search(&filter, Order::LastPublished, paging.slice())
         .await?;

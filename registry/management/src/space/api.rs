@@ -15,7 +15,7 @@ use platform_db::Page;
 use registry_core::OwnerAccess;
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 
 use super::list::{Measured, Sorting, Space};
@@ -191,12 +191,9 @@ async fn purge(
     _: SiteAdmin,
     service: Packages,
     Path(path): Path<OwnerPath>,
-    Body(body): Body<Value>,
+    Body(options): Body<PurgeOptions>,
 ) -> Result<(StatusCode, Json<RegistryPurge>), ApiError> {
     let access: OwnerAccess<Administer> = service.open_owner(&path.owner).await?;
-    // `Body` would ignore a misspelt field, and more would be purged than was meant.
-    let options: PurgeOptions =
-        serde_json::from_value(body).map_err(|error| ApiError::invalid(error.to_string()))?;
     let selection = service.deletions(&access, &options)?;
     let (packages, versions) = service.registry().count_deleted(&selection).await?;
     service.reclaim(&access, selection).await?;

@@ -56,7 +56,8 @@ fn purge_path(owner: &str, options: &PurgeOptions) -> String {
     ]
     .map(|it| encode_query(it));
     let path = storage_path(owner);
-    format!("{path}/purge?type={package_type}&name={name}&since={since}&until={until}")
+    let run = (options.retention_run).map_or_else(String::new, |it| format!("&retention_run={it}"));
+    format!("{path}/purge?type={package_type}&name={name}&since={since}&until={until}{run}")
 }
 
 /// Renders a page in the owner's frame, under the tab of the packages.
@@ -247,6 +248,7 @@ async fn confirm_purge(
                     (None, _) => { "all packages of " (owner.name) }
                 }
                 " for good."
+                @if selection.retention_run.is_some() { " One run of a retention rule deleted them." }
                 @if let Some(since) = selection.since { " They were deleted from " (rfc3339(since)) " to " (options.until) "." }
             }
             p { "Everything else stays restorable. The storage nodes then rewrite their files to free the space." }

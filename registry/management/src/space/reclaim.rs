@@ -6,7 +6,6 @@ use std::time::Duration;
 use domain::audit::Event;
 use frontend_core::permission::Administer;
 use frontend_core::time::{parse_period, rfc3339};
-use platform_blobs::limits::SHORT_GRACE;
 use platform_db::Batch;
 use platform_jobs::{Job, JobError, Progress};
 use registry_core::{Deletions, OwnerAccess, RegistryError};
@@ -32,6 +31,8 @@ pub(super) struct PurgeOptions {
     pub(super) since: String,
     /// Only what was deleted at this time or earlier.
     pub(super) until: String,
+    /// Only what this run of a retention rule deleted: the rule's `run_id`.
+    pub(super) retention_run: Option<i64>,
 }
 
 fn period(field: &'static str, text: &str) -> Result<Option<Range<Timestamp>>, RegistryError> {
@@ -65,6 +66,7 @@ impl Packages {
             owner: Some(owner.id),
             package_type: package_type.map(str::to_owned),
             name,
+            retention_run: options.retention_run,
             since: period("since", &options.since)?.map(|it| it.start),
             until: Some(until.map_or(now, |it| now.min(Timestamp(it.end.0.saturating_sub(1))))),
         })
@@ -83,6 +85,10 @@ impl Packages {
             ("name", selection.name.clone()),
             ("since", selection.since.map(rfc3339)),
             ("until", selection.until.map(rfc3339)),
+            (
+                "retention_run",
+                selection.retention_run.map(|it| it.to_string()),
+            ),
         ] {
             if let Some(value) = value {
                 event = event.detail(name, value);
@@ -107,7 +113,8 @@ enum Stage {
     Expire,
     /// Removes its rows, and releases their blobs.
     Purge,
-    /// Removes those blobs, which releases the contents of converted archives.
+    /// Removes those blobs, which releases the contents of converted archives. Other released blobs go too, because
+    /// the parts of a recent upload hold the same chunks. Uploads in progress are not released, so they stay.
     Collect,
     /// Removes those contents. It waits for a running backup.
     CollectContents,
@@ -134,8 +141,9 @@ impl Reclaim {
         let (registry, mut batch) = (&storage.registry, Batch::new());
         let (db, blobs) = (&registry.db, &registry.state.forge.blobs);
         let waited = db.now().since(job.entered);
+        let grace = registry.state.short_grace();
         // The further second covers the differences between the clocks of frontends.
-        let grace = SHORT_GRACE + Duration::from_secs(1);
+        let pause = grace + Duration::from_secs(1);
         let poll = (waited / 10).clamp(RECLAIM_POLL.0, RECLAIM_POLL.1);
         let (next, delay) = match job.stage {
             Stage::Expire => {
@@ -153,11 +161,11 @@ impl Reclaim {
                 if let Some(owner) = job.selection.owner {
                     MeasureSpace::new(Scope::Owner(owner), db.now()).enqueue(db, &mut batch)?;
                 }
-                (Stage::Collect, grace)
+                (Stage::Collect, pause)
             }
             Stage::Collect => {
-                blobs.collect_released(SHORT_GRACE).await?;
-                (Stage::CollectContents, grace)
+                blobs.collect_released(grace).await?;
+                (Stage::CollectContents, pause)
             }
             stage if waited > RECLAIM_PATIENCE => {
                 tracing::warn!(
@@ -167,7 +175,7 @@ impl Reclaim {
                 return Ok(Progress::Done);
             }
             Stage::CollectContents => {
-                blobs.collect_released(SHORT_GRACE).await?;
+                blobs.collect_released(grace).await?;
                 match blobs.finish_discards().await? {
                     true => (Stage::Erase, Duration::ZERO),
                     false => (Stage::CollectContents, poll),

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use frontend_core::time::rfc3339;
-use platform_db::sql;
+use platform_blobs::{Expected, Reference, WriteOptions};
+use platform_db::{Batch, sql};
 use platform_testkit::Browser;
 use registry_core::{RemovalSet, VersionId};
 use serde_json::{Value, json};
@@ -108,6 +109,10 @@ async fn shared_files_count_once_and_an_owner_learns_nothing_of_others() {
     }
     h.call("alice", &format!("GET {PACKAGES}?sort=weight"), 422)
         .await;
+    let unsorted = h
+        .call("alice", "GET /registry/packages?sort=size", 422)
+        .await;
+    assert!(unsorted.text().contains("/registry/space/"));
 
     let page = alice.page(&format!("{PAGE}?sort=last_used")).await;
     let position = |name: &str| page.find(&format!("/packages/demo/{name}\"")).unwrap();
@@ -194,7 +199,14 @@ async fn a_purge_frees_its_selection_at_once_and_the_rest_stays_restorable() {
     ] {
         h.send("admin", PURGE, bad, 422).await;
     }
-    let (blobs, step) = (count(&h, "blobs").await, Duration::from_secs(11));
+    let state = &h.server.registry.state;
+    let write = WriteOptions::new(state.dedup_domain("bob"));
+    let (store, expected) = (&state.forge.blobs, Expected::default());
+    let upload = store
+        .put_bytes(&write, &expected, "in progress".into())
+        .await
+        .unwrap();
+    let (blobs, step) = (count(&h, "blobs").await, Duration::from_secs(61));
     let started = h.send("admin", PURGE, options, 202).await.json();
     assert_eq!(started, json!({"packages": 0, "versions": 1}));
     h.pass(step).await;
@@ -205,9 +217,13 @@ async fn a_purge_frees_its_selection_at_once_and_the_rest_stays_restorable() {
     let erasures = h.nodes.erasures.lock().unwrap().clone();
     assert_eq!(erasures, [erasures[0]; 2], "one erasure is polled twice");
     assert_eq!(count(&h, "jobs WHERE name = 'registry.reclaim'").await, 0);
+    let holder = Reference::new("test", 1);
+    store.commit(&upload, &holder, Batch::new()).await.unwrap();
 
     // The form covers only what was deleted when its page was shown.
     let admin = Browser::sign_in(&h.forge, "admin").await;
+    let of_run = admin.page(&format!("{PAGE}/purge?retention_run=7")).await;
+    assert!(of_run.contains(">0 deleted versions") && of_run.contains("retention_run=7"));
     let page = admin
         .page(&format!("{PAGE}/purge?type=demo&name=lib"))
         .await;

@@ -4,7 +4,7 @@ use super::Break;
 
 pub(super) const BREAKS: &[Break] = &[
     Break {
-        effect: "the retention rules of these owners keep each package's default version, and count an image once",
+        effect: "the retention rules of these owners keep default versions and those used in the last 7 days, and count an image once",
         step: "preview the rules, and lower `keep_last` where it allowed for several tags of each image",
         query: "SELECT u.name AS name FROM registry_rules r JOIN users u ON u.id = r.owner_id \
              WHERE r.kind = 'retention'",
