@@ -12,7 +12,7 @@ use super::page::PATH;
 use super::{SourceState, binding, load};
 use crate::error::{Error, Result};
 use crate::limits::REF_LIFETIME;
-use crate::upstream::{Upstream, is_repository_name};
+use crate::upstream::Upstream;
 
 pub(super) const GONE: &str =
     "is no longer on this server, and the upstream's may be somebody else's";
@@ -54,7 +54,7 @@ impl Upstream {
         let is_own = usage
             .provider
             .is_some_and(|it| it.owner.id == usage.user.owner.id);
-        if is_own || self.url.is_empty() || !is_repository_name(usage.name) {
+        if is_own || !self.may_have(usage.name).await? {
             return Ok(Resolution::Local);
         }
         let known = load(&self.db, usage.name).await?;
@@ -121,6 +121,8 @@ impl Upstream {
         let state = match before {
             Some(SourceState::Conflict) => return Ok(SourceState::Conflict),
             Some(SourceState::Upstream) => SourceState::Conflict,
+            // Without an upstream, only imported names are examined.
+            _ if self.url.is_empty() => SourceState::Conflict,
             _ if self.used_providers(usage).await? == [0] => SourceState::Conflict,
             _ if is_due && SitePolicy::CheckActionUpstream.is_on(&self.db).await? => {
                 match Box::pin(self.has_repository(usage.name)).await {

@@ -1,7 +1,8 @@
 //! The cache of the upstream's repositories, as archives in the blob store.
 //!
 //! An address is `URL/OWNER/NAME@REF`. That of an archive ends in its commit, and is the holder of its
-//! blob. A row of a tag or a branch names an archive that is stored.
+//! blob. A row of a tag or a branch names an archive that is stored. Without an upstream, the URL is empty, and
+//! only what was imported is served.
 
 mod client;
 mod files;
@@ -59,17 +60,33 @@ impl Upstream {
         }
     }
 
+    /// Returns whether `OWNER/NAME` can come from here: from the upstream or, if there is none, from an import.
+    pub(crate) async fn may_have(&self, repository: &str) -> Result<bool> {
+        let is_valid = is_repository_name(repository);
+        if !is_valid || !self.url.is_empty() {
+            return Ok(is_valid);
+        }
+        // `A` follows `@`.
+        let [start, end] = ['@', 'A'].map(|it| format!("/{}{it}", repository.to_ascii_lowercase()));
+        let select =
+            "SELECT address FROM ci_action_archives WHERE address > $1 AND address < $2 LIMIT 1";
+        let found: Option<String> = self.db.fetch_optional(sql!(select, start, end)).await?;
+        Ok(found.is_some())
+    }
+
     /// Returns the archive of `owner/name` at a tag, a branch or a commit.
     pub(crate) async fn archive(&self, repository: &str, reference: &str) -> Result<Archive> {
-        if self.url.is_empty() || !is_repository_name(repository) {
+        if !self.may_have(repository).await? {
             return Err(Error::no_repository());
         }
         if reference.len() > NAME_BYTES || RefName::tag(reference).is_err() {
             return Err(Error::no_reference());
         }
         let url = format!("{}/{}", self.url, repository.to_ascii_lowercase());
-        if let Some((archive, true)) = self.lookup(&url, reference).await? {
-            return Ok(archive);
+        match self.lookup(&url, reference).await? {
+            Some((archive, is_fresh)) if is_fresh || self.url.is_empty() => return Ok(archive),
+            None if self.url.is_empty() => return Err(Error::no_reference()),
+            _ => {}
         }
         let _flight = self.flight(&url).lock_owned().await;
         let stale = match self.lookup(&url, reference).await? {

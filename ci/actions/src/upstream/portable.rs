@@ -39,11 +39,6 @@ impl Upstream {
 
     fn import_batch(&self, imported: &ImportedItem) -> Result<Batch, PortableError> {
         let invalid = |cause: &str| PortableError::Invalid(cause.to_owned());
-        if self.url.is_empty() {
-            return Err(invalid(
-                "it is an action, and ci.actions_upstream is empty; set it, even if it cannot be reached",
-            ));
-        }
         let item: Item = imported.parse()?;
         let is_named = is_repository_name(&item.repository)
             && item.reference.len() <= NAME_BYTES

@@ -1,21 +1,20 @@
-//! Carrying the upstream's actions to a site that cannot reach it.
+//! Carrying the upstream's actions to a site that has none.
 
 use std::time::Duration;
 
-use http::StatusCode;
+use ci_testkit::create_repository;
 use platform_testkit::api::{call, request};
 
-use crate::ci_actions::archives::{content, release, start_pair};
+use crate::ci_actions::archives::{assert_refused, content, release, start_pair};
 use crate::ci_actions::support::{Job, start};
 
 #[tokio::test]
 async fn imported_actions_are_served_and_kept_without_the_upstream() {
-    let (upstream, proxy, source) = Box::pin(start_pair()).await;
-    let target = start(&source.engine.config.actions_upstream).await;
+    let (upstream, _proxy, source) = Box::pin(start_pair()).await;
+    let target = start("").await;
     let first = release(&upstream, "bob/tool", "first").await;
     let job = Job::start(&source, "").await;
     assert_eq!(content(&job.download("bob/tool@v1").await), first);
-    *proxy.fault.lock().unwrap() = Some(("/", StatusCode::SERVICE_UNAVAILABLE));
     for h in [&source, &target] {
         h.forge.account("operator", true).await;
     }
@@ -39,4 +38,8 @@ async fn imported_actions_are_served_and_kept_without_the_upstream() {
         let response = job.download(&format!("bob/tool@{reference}")).await;
         assert_eq!(content(&response), first);
     }
+    assert_refused(&job.download("bob/tool@v2").await, 404, "no such tag");
+    assert_refused(&job.download("bob/too@v1").await, 404, "does not exist");
+    create_repository(&target.forge, &target.bob, "tool", false).await;
+    assert_refused(&job.download("bob/tool@v1").await, 409, "exists both");
 }
