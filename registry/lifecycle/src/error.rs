@@ -52,7 +52,7 @@ pub(crate) enum Error {
     #[error("the bundle cannot be imported: {0}")]
     NotImported(String),
     #[error(
-        "only a site administrator may export or import advisories and actions; a token needs read:admin or write:admin"
+        "only a site administrator may export or import advisories and actions, or import into the site's default registry; a token needs read:admin or write:admin"
     )]
     SiteDataForbidden,
     #[error("a later export of the same cache has started")]

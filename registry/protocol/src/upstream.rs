@@ -277,10 +277,38 @@ impl Context {
                 .map(Vec::from_iter),
             Subject::Catalog(section) => format.fetch_catalog(upstream, section).await,
         };
-        parsed.map_err(|error| match error.status {
-            StatusCode::BAD_REQUEST | StatusCode::PAYLOAD_TOO_LARGE => remote.failed(error).into(),
-            _ => error,
-        })
+        let parsed = match parsed {
+            Err(error)
+                if !matches!(
+                    error.status,
+                    StatusCode::BAD_REQUEST | StatusCode::PAYLOAD_TOO_LARGE
+                ) =>
+            {
+                return Err(error);
+            }
+            Ok(packages) if packages.iter().any(|it| !it.releases.is_empty()) => {
+                return Ok(packages);
+            }
+            parsed => parsed,
+        };
+        // A notice must not stay cached, nor pass for a missing name that a later remote may then supply.
+        let (reads, mut has_notice) = (upstream.reads().clone(), false);
+        for (fetch, found) in &reads {
+            if let Some(entry) = found {
+                has_notice |= self
+                    .server
+                    .upstreams
+                    .discard_notice(remote, fetch, entry)
+                    .await?;
+            }
+        }
+        match parsed {
+            Err(error) => Err(remote.failed(error).into()),
+            Ok(_) if has_notice => Err(remote
+                .failed("it sent something else instead of the index")
+                .into()),
+            Ok(packages) => Ok(packages),
+        }
     }
 
     async fn read_listing(

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use platform_db::{DbError, SqlBuilder, Statement, sql};
 use runtime::Timestamp;
 
+use crate::expiry::{CLEARED, EXPIRED};
 use crate::fetch::Read;
 use crate::limits::{EXPIRY_ROWS, MAX_ABSENCES};
 use crate::{CacheScope, Remote, UpstreamError, Upstreams};
@@ -53,10 +54,10 @@ impl Upstreams {
     pub(crate) async fn expire_absences(&self, scope: Option<i64>) -> Result<bool, DbError> {
         let db = &self.registry.db;
         let filters = match scope {
-            Some(scope) => vec![sql!("scope = $1", scope)],
+            Some(scope) => vec![sql!(CLEARED, scope)],
             // The newest go first, so that a flood of invented names does not displace those of real builds.
             None => vec![
-                sql!(crate::expiry::EXPIRED, db.now()),
+                sql!(EXPIRED, db.now()),
                 sql!(
                     "scope = (SELECT scope FROM registry_absences GROUP BY scope HAVING count(*) > $1 LIMIT 1) \
                      ORDER BY created DESC",

@@ -40,18 +40,28 @@ pub struct CacheScope {
     pub domain: DedupDomain,
     /// How long an unused entry is kept at least.
     pub keep: Duration,
-    /// The id of the remote whose entries were imported, from which the ids of all entries are derived.
+    /// The id of the remote whose entries were imported, from which the ids of new entries are derived.
     pub origin: Option<i64>,
+}
+
+fn hash_key(scope: i64, key: &str) -> String {
+    let identity = format!("{scope}/{key}");
+    hex::encode(&BlobId::of(identity.as_bytes()).as_bytes()[..20])
 }
 
 impl CacheScope {
     pub(crate) fn entry_id(&self, key: &str) -> String {
-        let identity = format!("{}/{key}", self.origin.unwrap_or(self.id));
-        let hash = hex::encode(&BlobId::of(identity.as_bytes()).as_bytes()[..20]);
         match self.origin {
-            Some(_) => self.imported_id(&hash),
-            None => hash,
+            Some(origin) => self.imported_id(&hash_key(origin, key)),
+            None => hash_key(self.id, key),
         }
+    }
+
+    /// Returns the id of a key, and then the one that it had before the first import.
+    pub(crate) fn entry_ids(&self, key: &str) -> Vec<String> {
+        let mut ids = vec![self.entry_id(key)];
+        ids.extend(self.origin.map(|_| hash_key(self.id, key)));
+        ids
     }
 
     /// Returns the id here of what has this id at the origin.
@@ -176,7 +186,12 @@ impl Upstreams {
         scope: &CacheScope,
         key: &str,
     ) -> Result<Option<Cached>, UpstreamError> {
-        self.cached_by_id(scope, scope.entry_id(key)).await
+        for id in scope.entry_ids(key) {
+            if let Some(entry) = self.cached_by_id(scope, id).await? {
+                return Ok(Some(entry));
+            }
+        }
+        Ok(None)
     }
 
     pub(crate) async fn cached_by_id(

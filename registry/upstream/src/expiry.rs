@@ -12,6 +12,10 @@ use crate::limits::EXPIRY_ROWS;
 /// Selects the rows that have expired at `$1`. Those of offline remotes never do.
 pub(crate) const EXPIRED: &str = r#"expires <= $1 AND scope NOT IN (SELECT id FROM registry_registries WHERE settings LIKE '%"offline":true%')"#;
 
+/// Selects the rows of the cleared scope `$1`, except those of an import that has begun meanwhile.
+pub(crate) const CLEARED: &str = "scope = $1 \
+    AND (id NOT LIKE '%-%' OR scope NOT IN (SELECT id FROM registry_registries WHERE origin IS NOT NULL))";
+
 impl Upstreams {
     /// Adds a job to the batch that removes all entries of a scope. A remote loses its origin.
     pub fn clear_scope(&self, batch: &mut Batch, scope: i64) -> Result<(), DbError> {
@@ -36,7 +40,7 @@ impl Expire {
         let db = &upstreams.registry.db;
         let due = SqlBuilder::new(sql!("SELECT id FROM registry_cache"))
             .push(match job.scope {
-                Some(scope) => sql!("WHERE scope = $1", scope),
+                Some(scope) => sql!(format!("WHERE {CLEARED}"), scope),
                 None => sql!(format!("WHERE {EXPIRED}"), db.now()),
             })
             .push(sql!("LIMIT $1", EXPIRY_ROWS))

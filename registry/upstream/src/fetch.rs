@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::StatusCode;
-use platform_db::sql;
+use platform_db::{SqlBuilder, sql};
 use platform_outbound::HttpResponse;
 use platform_outbound::RetryPolicy;
 use runtime::Timestamp;
@@ -166,7 +166,7 @@ impl Read {
                 }
             }
             Err(UpstreamError::Unavailable { .. }) if read.is_host_down() => {
-                self.note_unreachable(waiters.mode);
+                read.note_unreachable(waiters.mode).await;
             }
             _ if patience.is_some() => upstreams.note_success(remote),
             _ => {}
@@ -318,18 +318,14 @@ impl Read {
         removed: Option<Timestamp>,
         waiters: &Waiters,
     ) -> Labelled {
-        let (id, mut entry) = (self.remote.scope.entry_id(&self.key), entry.clone());
+        let mut entry = entry.clone();
         (entry.checked, entry.removed) = (self.now(), removed);
-        let confirm = "UPDATE registry_cache SET checked = $1, removed = $2, source_url = coalesce(source_url, $5) \
-             WHERE id = $3 AND sha256 = $4";
-        let confirm = sql!(
-            confirm,
-            entry.checked,
-            removed,
-            id,
-            entry.checksums.sha256,
-            self.url.as_str()
-        );
+        let confirm = "UPDATE registry_cache SET checked = $1, removed = $2, source_url = coalesce(source_url, $3) \
+             WHERE sha256 = $4";
+        let (source, sha256) = (self.url.as_str(), &entry.checksums.sha256);
+        let confirm = SqlBuilder::new(sql!(confirm, entry.checked, removed, source, sha256))
+            .push_in("AND id", self.remote.scope.entry_ids(&self.key))
+            .build();
         let _pending = self.respond_early(&entry, waiters);
         self.upstreams.registry.db.execute(confirm).await?;
         Ok((Some(entry), removed.map_or("revalidated", |_| "missing")))

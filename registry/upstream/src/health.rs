@@ -3,8 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use http::Method;
 use platform_db::scope;
+use platform_outbound::RetryPolicy;
 use runtime::Timestamp;
+use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use crate::fetch::Read;
@@ -26,32 +29,42 @@ pub(crate) struct Health {
 /// A read that could not reach its host. It shows an outage while the indexes are fresh, or come from another host.
 #[derive(Clone, Debug)]
 pub(crate) struct FailedRead {
-    fetch: Fetch,
+    /// The address of a cached file. A response for it shows that the upstream is available.
+    sample: String,
     is_file: bool,
-    /// The time of the last attempt.
-    tried: Timestamp,
-    /// The time until which it counts. Repeating it does not extend that, since one address may fail for ever.
+    /// The time from which the sample is requested again.
+    due: Timestamp,
+    /// The time until which it counts. Further attempts do not extend that, since the sample may fail for ever.
     until: Timestamp,
 }
 
 impl Read {
-    pub(crate) fn note_unreachable(&self, mode: Mode) {
-        let (remote, is_file, now) = (&self.remote, self.is_file(mode), self.now());
-        let is_kept =
-            |it: FailedRead| it.is_file && !is_file || it.fetch.location == self.fetch.location;
-        if self.upstreams.failed_read(remote).is_some_and(is_kept) {
+    /// Notes an outage, unless only this read's address fails, or there is nothing to steer clients to.
+    #[boxed::future]
+    pub(crate) async fn note_unreachable(&self, mode: Mode) {
+        let (upstreams, remote, is_file) = (&self.upstreams, &self.remote, self.is_file(mode));
+        let known = upstreams.failed_read(remote);
+        if known.is_some_and(|it| it.is_file || !is_file) {
+            return;
+        }
+        let Ok(Some(sample)) = upstreams.sample_address(remote).await else {
+            return;
+        };
+        // A rate limit may not cover the request for the sample.
+        let (pause, limit) = (self.host_pause(), upstreams.http.timeout() / 5);
+        if pause.is_none() && upstreams.responds(remote, &sample, limit).await {
             return;
         }
         let failed = FailedRead {
-            fetch: self.fetch.clone(),
+            sample,
             is_file,
-            tried: now,
-            until: now.plus(match is_file {
+            due: pause.unwrap_or_else(|| self.now().plus(PROBE_INTERVAL)),
+            until: self.now().plus(match is_file {
                 true => FAILED_DOWNLOAD_PERIOD,
                 false => FAILURE_PAUSE,
             }),
         };
-        self.upstreams
+        upstreams
             .failed_reads
             .insert((remote.id, remote.updated), failed);
     }
@@ -82,23 +95,35 @@ impl Upstreams {
         }
         // Clients that are steered to the cache request nothing that would show the end of the outage.
         let (key, now) = ((remote.id, remote.updated), self.registry.db.now());
-        let is_due = |it: &FailedRead| now.since(it.tried) >= PROBE_INTERVAL;
-        if let Some(mut failed) = self.failed_read(remote).filter(is_due) {
-            failed.tried = now;
+        if let Some(mut failed) = self.failed_read(remote).filter(|it| it.due <= now) {
+            failed.due = now.plus(PROBE_INTERVAL);
             self.failed_reads.insert(key, failed.clone());
-            let mode = if failed.is_file {
-                Mode::Stream
-            } else {
-                Mode::Whole
+            let (this, remote, limit) = (Arc::clone(self), remote.clone(), self.http.timeout());
+            let (running, ended) = oneshot::channel::<()>();
+            let task = async move {
+                if this.responds(&remote, &failed.sample, limit).await {
+                    this.failed_reads.remove(&key);
+                }
+                drop(running);
             };
-            let retry = Box::pin(self.follow(remote, &failed.fetch, mode));
-            if let Ok(Ok(state)) = timeout(self.http.timeout() / 20, retry).await
-                && state.found.as_ref().is_none_or(|it| it.failure.is_none())
-            {
-                self.failed_reads.remove(&key);
-            }
+            let tasks = &self.registry.state.runtime.tasks;
+            tasks.spawn("upstream probe", Box::pin(task));
+            _ = timeout(limit / 20, ended).await;
         }
         self.failed_read(remote).is_some()
+    }
+
+    /// Whether a `HEAD` gets a response in time, other than a transient failure.
+    #[boxed::future]
+    async fn responds(self: &Arc<Self>, remote: &Remote, address: &str, limit: Duration) -> bool {
+        let probe = async {
+            let mut read = Read::new(self, remote, &Fetch::index(address))?;
+            read.retries = RetryPolicy::BRIEF;
+            let mut request = read.request(None).await?;
+            request.method = Method::HEAD;
+            read.exchange(request).await
+        };
+        matches!(timeout(limit, Box::pin(probe)).await, Ok(Ok(_)))
     }
 
     fn failed_read(&self, remote: &Remote) -> Option<FailedRead> {

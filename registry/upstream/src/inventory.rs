@@ -2,9 +2,11 @@
 
 use std::collections::HashMap;
 
-use platform_db::{SqlBuilder, sql};
+use platform_db::{DbError, SqlBuilder, Statement, sql};
 use runtime::Timestamp;
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use storage_node_api::limits::MAX_ROWS;
 
 use crate::limits::{EXPIRY_ROWS, MAX_LISTED_FILES};
 use crate::versions::{name_key, version_key};
@@ -56,6 +58,34 @@ fn select(columns: &str, remote: &Remote, name: Option<&str>) -> SqlBuilder {
 }
 
 impl Upstreams {
+    /// Returns the first rows of an ordered query of cached files, which may be more than one result holds.
+    pub(crate) async fn fetch_files<T: DeserializeOwned>(
+        &self,
+        query: Statement,
+    ) -> Result<Vec<T>, DbError> {
+        let mut files = Vec::new();
+        for offset in (0..MAX_LISTED_FILES).step_by(MAX_ROWS) {
+            let page = SqlBuilder::new(query.clone())
+                .push(sql!("LIMIT $1 OFFSET $2", MAX_ROWS, offset))
+                .build();
+            let page: Vec<T> = self.registry.db.fetch_all(page).await?;
+            let is_last = page.len() < MAX_ROWS;
+            files.extend(page);
+            if is_last {
+                break;
+            }
+        }
+        Ok(files)
+    }
+
+    /// Returns the address that any one of a remote's cached files came from.
+    pub(crate) async fn sample_address(&self, remote: &Remote) -> Result<Option<String>, DbError> {
+        let query = select("c.source_url", remote, None)
+            .push(sql!("AND c.source_url LIKE 'http%' LIMIT 1"))
+            .build();
+        self.registry.db.fetch_optional(query).await
+    }
+
     /// Returns the cached files of one package or of all, as far as the limit allows.
     #[boxed::future]
     pub async fn inventory(
@@ -65,12 +95,9 @@ impl Upstreams {
     ) -> Result<Inventory, UpstreamError> {
         let columns = "f.name_key, f.version_key, f.file_path, c.source_url, c.sha256";
         let query = select(columns, remote, name)
-            .push(sql!(
-                "ORDER BY f.checked DESC, f.id LIMIT $1",
-                MAX_LISTED_FILES
-            ))
+            .push(sql!("ORDER BY f.checked DESC, f.id"))
             .build();
-        let files: Vec<CachedFile> = self.registry.db.fetch_all(query).await?;
+        let files: Vec<CachedFile> = self.fetch_files(query).await?;
         let mut inventory = Inventory::default();
         for file in files {
             let versions = inventory.0.entry(file.name_key.clone()).or_default();

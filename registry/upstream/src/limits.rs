@@ -44,7 +44,7 @@ pub(crate) const MAX_ABSENCES: u64 = 500_000;
 /// How long after a failure no client waits for a revalidation.
 pub(crate) const FAILURE_PAUSE: Duration = Duration::from_secs(30);
 
-/// How long a failed download counts as an outage, unless another one succeeds.
+/// How long a failed download counts as an outage at most.
 pub(crate) const FAILED_DOWNLOAD_PERIOD: Duration = Duration::from_secs(5 * 60);
 
 /// How often expired cache entries are removed.

@@ -30,7 +30,7 @@ fn is_private_host(host: &Host<&str>) -> bool {
 
 impl Remote {
     /// Whether it has credentials, a check of access or a private address.
-    pub(crate) fn has_private_settings(&self) -> bool {
+    pub fn has_private_settings(&self) -> bool {
         let settings = &self.settings;
         settings.has_password
             || !settings.username.is_empty()

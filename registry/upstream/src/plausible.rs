@@ -1,13 +1,16 @@
 //! Telling an index from a notice that an upstream sends with status 200.
 //!
-//! A reply is refused only if it fails a test that the stored copy passes. So a notice that was cached first
-//! is replaced, and so is a document that the type's marks do not describe.
+//! A reply is refused only if it fails a test that the stored copy passes, and a first reply is discarded only if no
+//! package could be read from it. So a document that the type's marks do not describe still works.
 
+use std::sync::Arc;
+
+use platform_db::scope;
 use serde::de::IgnoredAny;
 
 use crate::fetch::Read;
 use crate::limits::{BUFFERED_BYTES, SNIFFED_BYTES};
-use crate::{Cached, Freshness, UpstreamError};
+use crate::{Cached, Fetch, Freshness, Remote, UpstreamError, Upstreams};
 
 /// The marks of manifests and lists of tags.
 pub(crate) const CONTAINER_MARKS: &[&str] = &["\"schemaVersion\"", "\"tags\""];
@@ -33,6 +36,34 @@ fn is_plausible(content: &[u8], marks: &[&str]) -> bool {
     let mut values = serde_json::Deserializer::from_slice(content).into_iter::<IgnoredAny>();
     let error = values.find_map(Result::err);
     is_marked(content, marks) && error.is_none_or(|it| !it.is_eof())
+}
+
+impl Upstreams {
+    /// Returns whether a document that has yielded no package is a notice. If so, the next read asks the upstream again.
+    #[boxed::future]
+    pub async fn discard_notice(
+        self: &Arc<Self>,
+        remote: &Remote,
+        fetch: &Fetch,
+        entry: &Cached,
+    ) -> Result<bool, UpstreamError> {
+        let (read, marks) = (Read::new(self, remote, fetch)?, remote.index_marks);
+        if !read.is_index() || marks.is_empty() || entry.blob.size > BUFFERED_BYTES {
+            return Ok(false);
+        }
+        let blobs = &self.registry.state.forge.blobs;
+        let content = blobs.read_to_bytes(&entry.blob, BUFFERED_BYTES).await?;
+        if matches!(content.trim_ascii(), b"" | b"{}" | b"[]") || is_plausible(&content, marks) {
+            return Ok(false);
+        }
+        if !remote.settings.offline && scope::offline_age().is_none() {
+            scope::require_exact().await;
+            let ids = remote.scope.entry_ids(&read.key);
+            self.registry.db.execute(self.remove_entries(&ids)).await?;
+            self.recent.remove(&read.id());
+        }
+        Ok(true)
+    }
 }
 
 impl Read {

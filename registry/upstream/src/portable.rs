@@ -2,7 +2,7 @@
 //!
 //! The id of an entry is a hash of its remote's id and a key that is not stored. So a remote that imports entries
 //! derives its hashes from their *origin*, the remote that downloaded them, and puts its own id before each. With that
-//! prefix, no bundle can name another remote's entry.
+//! prefix, no bundle can name another remote's entry. The entries that it had before keep their ids, and are read second.
 
 use std::sync::Arc;
 
@@ -29,6 +29,9 @@ use crate::{CacheScope, Cached, Remote, UpstreamError, Upstreams};
 
 /// The entries of the remote `$1`. Those without an owner are indexes that this site has rendered and signed.
 const ENTRIES: &str = "FROM registry_cache WHERE scope = $1 AND owner_id + 0 <> 0";
+
+/// The entries of the remote `$1` whose ids are derived from an origin.
+const IMPORTED: &str = "FROM registry_cache WHERE scope = $1 AND id LIKE '%-%'";
 
 /// The key of a denial in its listing.
 const DENIAL_KEY: &str = "name_key || '\t' || version_key";
@@ -151,8 +154,8 @@ impl RemoteCache {
         self.scope.origin.unwrap_or(self.scope.id)
     }
 
-    /// Prepares for an import. If the origin is new to the remote, its cache must be empty, and the returned statement
-    /// must run before the first item is stored.
+    /// Prepares for an import. If the origin is new to the remote, it must have no entries of another one, and the
+    /// returned statement must run before the first item is stored.
     #[boxed::future]
     pub async fn adopt(&mut self, origin: i64) -> Result<Option<Statement>, UpstreamError> {
         if self.scope.origin == Some(origin) {
@@ -160,16 +163,16 @@ impl RemoteCache {
         }
         let (db, id) = (&self.upstreams.registry.db, self.scope.id);
         let select = format!(
-            "SELECT name FROM registry_registries WHERE id = $1 AND EXISTS (SELECT 1 {ENTRIES})"
+            "SELECT name FROM registry_registries WHERE id = $1 AND EXISTS (SELECT 1 {IMPORTED})"
         );
         if let Some(name) = db.fetch_optional::<String>(sql!(select, id)).await? {
             return Err(UpstreamError::Conflict(format!(
-                "the remote {name} has cached content from another source; clear its cache, and import a whole export"
+                "the remote {name} has imported content from another source; clear its cache, wait until it is empty, and import a whole export"
             )));
         }
         self.scope.origin = Some(origin);
         let update = format!(
-            "UPDATE registry_registries SET origin = $2 WHERE id = $1 AND NOT EXISTS (SELECT 1 {ENTRIES})"
+            "UPDATE registry_registries SET origin = $2 WHERE id = $1 AND NOT EXISTS (SELECT 1 {IMPORTED})"
         );
         Ok(Some(sql!(update, id, origin).guarded(Guard::Rows(1))))
     }

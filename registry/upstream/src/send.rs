@@ -10,6 +10,7 @@ use headers::{HeaderMapExt, IfModifiedSince};
 use http::{HeaderValue, Method, StatusCode, header};
 use platform_db::sql;
 use platform_outbound::{HttpRequest, HttpResponse, Retries, RetryPolicy, Transient};
+use runtime::Timestamp;
 use tokio::time::timeout;
 
 use crate::fetch::Read;
@@ -209,8 +210,18 @@ impl Read {
 
     /// Whether a recent `GET` at this read's host has failed in spite of its retries.
     pub(crate) fn is_host_down(&self) -> bool {
-        let (host, _) = self.pause_keys(&HttpRequest::new(Method::GET, self.url.clone()));
-        self.upstreams.down.get(&host) > Some(self.now())
+        self.upstreams.down.get(&self.host_key()) > Some(self.now())
+    }
+
+    /// Returns the end of the pause that this read's host has demanded for `GET`.
+    pub(crate) fn host_pause(&self) -> Option<Timestamp> {
+        let (until, ..) = self.upstreams.paused.get(&self.host_key())?;
+        (until > self.now()).then_some(until)
+    }
+
+    fn host_key(&self) -> String {
+        self.pause_keys(&HttpRequest::new(Method::GET, self.url.clone()))
+            .0
     }
 
     /// Waits before another attempt, or returns false if there is to be none.

@@ -1,5 +1,6 @@
 //! The package versions that a remote's cache entries belong to. A record counts only while its entry exists.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use http::{Method, StatusCode};
@@ -11,9 +12,7 @@ use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::fetch::Read;
-use crate::limits::{
-    EXPIRY_ROWS, MAX_COORDINATE_BYTES, MAX_LISTED_FILES, RECORD_CHECK_INTERVAL, RECORD_MEMORY,
-};
+use crate::limits::{EXPIRY_ROWS, MAX_COORDINATE_BYTES, RECORD_CHECK_INTERVAL, RECORD_MEMORY};
 use crate::{CacheScope, Fetch, Remote, UpstreamError, Upstreams};
 
 /// The response header that marks content which the upstream no longer has.
@@ -279,13 +278,14 @@ impl Upstreams {
         (remote, fetch): (&Remote, &Fetch),
         limit: u32,
     ) -> Result<Vec<(String, String)>, UpstreamError> {
-        let select = "SELECT version, document FROM registry_cached_files WHERE entry_id = $1 ORDER BY checked DESC, id LIMIT $2";
-        let entry = remote.scope.entry_id(&fetch.locate(remote)?.1);
-        Ok(self
-            .registry
-            .db
-            .fetch_all(sql!(select, entry, limit))
-            .await?)
+        let query = SqlBuilder::new(sql!("SELECT version, document FROM registry_cached_files"))
+            .push_in(
+                "WHERE entry_id",
+                remote.scope.entry_ids(&fetch.locate(remote)?.1),
+            )
+            .push(sql!("ORDER BY checked DESC, id LIMIT $1", limit))
+            .build();
+        Ok(self.registry.db.fetch_all(query).await?)
     }
 
     /// Asks whether the upstream has removed a file, and records the result.
@@ -315,15 +315,21 @@ impl Upstreams {
         listing: &str,
         package: Option<&str>,
     ) -> Result<Vec<ListedFile>, UpstreamError> {
-        let query = sql!(
-            "SELECT f.id, f.name, f.version, f.file_path, f.removed_at, c.sha256, c.md5, c.stored, c.modified, c.source_url \
-             FROM registry_cached_files f JOIN registry_cache c ON c.id = f.entry_id WHERE f.listing_hash = $1 \
-             AND $3 IN ('', f.name) ORDER BY f.checked DESC, f.id LIMIT $2",
-            remote.scope.entry_id(listing),
-            MAX_LISTED_FILES,
-            package.unwrap_or_default(),
-        );
-        Ok(self.registry.db.fetch_all(query).await?)
+        let select = "SELECT f.id, f.name, f.version, f.file_path, f.removed_at, c.sha256, c.md5, c.stored, c.modified, c.source_url \
+             FROM registry_cached_files f JOIN registry_cache c ON c.id = f.entry_id WHERE $1 IN ('', f.name)";
+        let query = SqlBuilder::new(sql!(select, package.unwrap_or_default()))
+            .push_in("AND f.listing_hash", remote.scope.entry_ids(listing))
+            .push(sql!("ORDER BY f.checked DESC, f.id"))
+            .build();
+        let mut files: Vec<ListedFile> = self.fetch_files(query).await?;
+        // A file may have been both downloaded and imported.
+        if remote.scope.origin.is_some() {
+            let mut seen = HashSet::new();
+            files.retain(|it| {
+                seen.insert([&it.name, &it.version, &it.file_path, &it.sha256].map(String::clone))
+            });
+        }
+        Ok(files)
     }
 
     /// Returns the ids and documents of a few [`ListedFile`]s.

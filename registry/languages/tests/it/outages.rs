@@ -182,6 +182,33 @@ async fn an_outage_hides_uncached_files_but_their_download_is_still_tried() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn one_failing_file_is_no_outage() {
+    let (h, [_, public]) = start("npm").await;
+    let get = async |path: &str| h.get(&format!("/api/registries/alice/public/{path}")).await;
+    offer(&public, "lib", "1.0.0");
+    expect(200, get("lib/-/lib-1.0.0.tgz").await);
+    offer(&public, "broken", "1.0.0");
+    public.put_with("/broken-1.0.0", &[("retry-after", "60")], "");
+    let failed = get("broken/-/broken-1.0.0.tgz").await;
+    assert!(matches!(failed.status, 502 | 503), "{}", failed.text());
+    offer(&public, "lib", "1.1.0");
+    assert!(get("lib").await.json()["versions"]["1.1.0"].is_object());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_notice_as_the_first_reply_is_neither_cached_nor_a_missing_name() {
+    let (h, [private, public]) = start("pypi").await;
+    let index = format!("{ALL}/simple/lib/");
+    public.put("/lib/", "<a href='/lib-9.tar.gz'>");
+    private.put("/lib/", "<html>Back soon</html>");
+    let refused = expect(502, h.get(&index).await).text();
+    assert!(refused.contains("instead of the index"), "{refused}");
+    assert_eq!(h.count("registry_cache").await, 0);
+    private.put("/lib/", "<a href='/lib-1.tar.gz'>");
+    assert!(h.get(&index).await.text().contains("lib-1.tar.gz"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_offline_remote_expires_nothing_and_sends_no_search_or_audit() {
     let ((h, clock), upstream) = (
         Harness::start_with_manual_clock(crate::registry_languages::ALL).await,

@@ -43,10 +43,17 @@ async fn add_remote(site: &Site, url: &str, is_offline: bool) {
     let mut remote =
         json!({"name": "up", "type": "npm", "kind": "remote", "url": url, "max_age_seconds": 0});
     match is_offline {
-        true => remote["offline"] = true.into(),
+        true => {
+            remote["offline"] = true.into();
+            remote["username"] = "reader".into();
+        }
         false => remote["password"] = PASSWORD.into(),
     }
     site.api("POST /registries/alice", remote, 201).await;
+}
+
+async fn change_remote(site: &Site, settings: Value) {
+    site.api("PATCH /registries/alice/up", settings, 200).await;
 }
 
 /// Starts an upstream with two versions, a site that has cached the first, and an offline site.
@@ -128,7 +135,7 @@ async fn a_cache_moves_to_an_offline_site_and_an_increment_has_only_what_is_new(
     assert_refused(&target, &second, 409, "this site has none").await;
     assert_eq!(import(&target, &whole).await, import(&target, &whole).await);
     assert_serves(&target, "1.0.0").await;
-    assert_eq!(download(&target, "1.0.1").await.status, 404);
+    assert_eq!(download(&target, "1.0.1").await.status, 502);
     let since = format!("since={}", number(&whole));
     assert_refused(&target, &third, 409, &since).await;
     import(&target, &second).await;
@@ -198,7 +205,7 @@ async fn nothing_of_a_damaged_or_forged_bundle_becomes_visible() {
         ),
     ] {
         assert_refused(&target, &body, 422, cause).await;
-        assert_eq!(download(&target, "1.0.0").await.status, 404, "{cause}");
+        assert_eq!(download(&target, "1.0.0").await.status, 502, "{cause}");
     }
     target.forge.run_jobs().await;
     for table in ["registry_cache", "registry_cached_files"] {
@@ -233,12 +240,35 @@ async fn an_import_needs_the_same_remote_and_room_and_both_need_an_administrator
     assert_refused(&target, &moved, 409, "create that first").await;
     let of_site = with("/parts/0/source", json!({"kind": "actions"}));
     assert_refused(&target, &of_site, 403, "site administrator").await;
-    assert_refused(&source, &bundle, 409, "clear its cache").await;
-    let limit = "INSERT INTO quota_limits (owner_id, kind, bytes) VALUES ($1, 'packages', 100)";
     let db = &target.registry.db;
+    let make_default = "UPDATE registry_registries SET default_type = $1";
+    db.execute(sql!(make_default, "npm")).await.unwrap();
+    assert_refused(&target, &bundle, 403, "default registry").await;
+    db.execute(sql!(make_default, None::<&str>)).await.unwrap();
+    change_remote(&target, json!({"username": ""})).await;
+    assert_refused(&target, &bundle, 409, "private at the source").await;
+    change_remote(&target, json!({"username": "reader"})).await;
+    let limit = "INSERT INTO quota_limits (owner_id, kind, bytes) VALUES ($1, 'packages', 100)";
     db.execute(sql!(limit, target.alice.id)).await.unwrap();
     assert_refused(&target, &bundle, 403, "quota exceeded").await;
-    assert_eq!(download(&target, "1.0.0").await.status, 404);
+    assert_eq!(download(&target, "1.0.0").await.status, 502);
+}
+
+#[tokio::test]
+async fn a_remote_keeps_its_own_downloads_but_takes_one_source() {
+    let (_upstream, source, target) = Box::pin(start()).await;
+    change_remote(&target, json!({"offline": false})).await;
+    assert_serves(&target, "1.0.1").await;
+    change_remote(&target, json!({"offline": true})).await;
+    let bundle = export(&source, "registry=up").await;
+    import(&target, &bundle).await;
+    let index = target.get(&format!("{REMOTE}/pad")).await.json();
+    for version in ["1.0.0", "1.0.1"] {
+        assert!(index["versions"][version].is_object(), "{index}");
+        assert_serves(&target, version).await;
+    }
+    let other = edit(&bundle, "caches.json", "/parts/0/source/origin", json!(1));
+    assert_refused(&target, &seal(unpack(&other)), 409, "clear its cache").await;
 }
 
 #[tokio::test]

@@ -33,6 +33,9 @@ async fn respond(State(content): State<Arc<Mutex<Content>>>, request: Request) -
         Some((headers, _)) if condition.is_some() && condition == headers.get(header::ETAG) => {
             StatusCode::NOT_MODIFIED.into_response()
         }
+        Some((headers, _)) if headers.contains_key(header::RETRY_AFTER) => {
+            (StatusCode::SERVICE_UNAVAILABLE, headers.clone()).into_response()
+        }
         Some(file) => file.clone().into_response(),
         None => StatusCode::NOT_FOUND.into_response(),
     }
@@ -58,7 +61,7 @@ impl StaticUpstream {
         self.put_with(path, &[], body);
     }
 
-    /// Like [`put`](Self::put), with response headers whose names are lower-case.
+    /// Like [`put`](Self::put), with response headers whose names are lower-case. With `retry-after`, the status is 503.
     pub fn put_with(&self, path: &str, headers: &[(&'static str, &str)], body: impl Into<Vec<u8>>) {
         let headers = headers
             .iter()

@@ -113,6 +113,7 @@ impl Lifecycle {
             for remote in upstreams.remotes(&named).await? {
                 let cache = RemoteCache::new(upstreams, &remote);
                 let source = Source::Remote {
+                    is_private: remote.has_private_settings(),
                     name: remote.name,
                     package_type: named.package_type.clone(),
                     url: remote.settings.url,

@@ -13,11 +13,11 @@ use frontend_core::portable::{ImportedItem, Portable};
 use platform_blobs::{Expected, WriteOptions};
 use platform_db::{Batch, Statement, sql};
 use registry_core::RegistryError;
-use registry_upstream::{CacheScope, RemoteCache, UpstreamError};
+use registry_upstream::{CacheScope, Remote, RemoteCache, Settings, UpstreamError};
 use runtime::Timestamp;
 use storage_node_api::DedupDomain;
 
-use super::{Contents, ItemRecord, PartRecord, Source};
+use super::{Contents, ItemRecord, PartRecord, Source, require_site_administrator};
 use crate::bundle::reader::Reader;
 use crate::error::{Error, Result};
 use crate::limits::{ITEMS_PER_ENTRY, MAX_PARTS, MAX_RECORD_BYTES};
@@ -97,6 +97,7 @@ impl CacheImport<'_> {
             package_type,
             url,
             origin,
+            is_private,
         } = source
         else {
             return Ok(Target {
@@ -117,6 +118,7 @@ impl CacheImport<'_> {
                 "it needs a remote {name:.64} of the type {package_type:.50} with the URL {url:.300}; create that first"
             ))
         })?;
+        self.check_remote(remote, package_type, *is_private).await?;
         (staging.charged_to, staging.domain) = (Some(owner.id), remote.scope.domain);
         let mut cache = RemoteCache::new(upstreams, remote);
         let adoption = cache.adopt(*origin).await?;
@@ -126,6 +128,30 @@ impl CacheImport<'_> {
             adoption,
             staging,
         })
+    }
+
+    /// Fails if the import could change what the whole site gets, or let a public package replace a private one.
+    async fn check_remote(
+        &self,
+        remote: &Remote,
+        package_type: &str,
+        was_private: bool,
+    ) -> Result<()> {
+        let default = self.service.server.upstreams.find_default(package_type);
+        let is_shared = default.await?.is_some_and(|it| match &it.settings {
+            Settings::Virtual(settings) => settings.remotes.contains(&remote.id),
+            Settings::Remote(_) => it.id == remote.id,
+        });
+        if is_shared {
+            require_site_administrator(self.access, Level::Write)?;
+        }
+        if was_private && !remote.has_private_settings() {
+            return Err(Error::NotImported(format!(
+                "the remote {} is private at the source; give it any user name here, so that no other remote responds in its place",
+                remote.name
+            )));
+        }
+        Ok(())
     }
 
     async fn check_order(&self, part: &PartRecord, target: &Target) -> Result<()> {

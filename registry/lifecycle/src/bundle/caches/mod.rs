@@ -65,6 +65,8 @@ enum Source {
         package_type: String,
         url: String,
         origin: i64,
+        /// Whether its settings keep other remotes from responding in its place.
+        is_private: bool,
     },
     Advisories,
     Actions,
@@ -106,6 +108,13 @@ pub struct SiteData {
     pub actions: Option<Arc<dyn Portable>>,
 }
 
+fn require_site_administrator(access: &Access, level: Level) -> Result<()> {
+    match authorize_administration(access.viewer(), level) {
+        domain::Access::Granted => Ok(()),
+        _ => Err(Error::SiteDataForbidden),
+    }
+}
+
 impl Lifecycle {
     /// Returns the advisories or the actions, if the viewer administers the site.
     fn open_site_data(
@@ -114,9 +123,7 @@ impl Lifecycle {
         source: &Source,
         level: Level,
     ) -> Result<Arc<dyn Portable>> {
-        if authorize_administration(access.viewer(), level) != domain::Access::Granted {
-            return Err(Error::SiteDataForbidden);
-        }
+        require_site_administrator(access, level)?;
         let data = match source {
             Source::Advisories => self.site_data.advisories.clone(),
             Source::Actions => self.site_data.actions.clone(),
