@@ -40,6 +40,8 @@ pub struct NewVersion {
     pub files: Vec<(String, FileContent)>,
     /// Versions of the same package that it needs, such as the manifests of an index.
     pub parts: Vec<String>,
+    /// Versions that it lists and the package lacks. Each becomes a part when it is published.
+    pub absent_parts: BTreeSet<String>,
     /// Other packages that it depends on.
     pub dependencies: Vec<Dependency>,
     /// Tags to create or move.
@@ -98,7 +100,8 @@ impl NewVersion {
         }
         RegistryError::check_count("bytes of metadata", self.metadata.len(), MAX_METADATA_BYTES)?;
         RegistryError::check_count("files", self.files.len(), MAX_VERSION_ITEMS)?;
-        RegistryError::check_count("parts", self.parts.len(), MAX_VERSION_ITEMS)?;
+        let parts = self.parts.len() + self.absent_parts.len();
+        RegistryError::check_count("parts", parts, MAX_VERSION_ITEMS)?;
         RegistryError::check_count("dependencies", self.dependencies.len(), MAX_VERSION_ITEMS)?;
         RegistryError::check_count("tags", self.tags.len(), MAX_TAGS_PER_PUBLISH)
     }
@@ -142,6 +145,7 @@ impl Registry {
                 .batch
                 .push(self.write_package(&target, package, &key, None));
             attempt.write_version(&staged);
+            attempt.write_late_edges();
             if let Some(repository) = &new.source {
                 attempt
                     .batch
@@ -302,17 +306,6 @@ impl<'a> Attempt<'a> {
             );
             self.batch
                 .push(sql!(revive, id, self.registry.db.now()).guarded(Guard::Rows(1)));
-            // A partial index gains the entries that have been pushed since.
-            if !parts.is_empty() {
-                let link = "INSERT INTO registry_edges (parent_id, child_id) \
-                     SELECT CAST($1 AS BIGINT), id FROM registry_versions";
-                let children = Vec::from_iter(parts.iter().map(|(part, _)| *part));
-                let link = SqlBuilder::new(sql!(link, id))
-                    .push_in("WHERE id", &children)
-                    .push(sql!("ON CONFLICT DO NOTHING"))
-                    .build();
-                self.batch.push(link);
-            }
         } else {
             self.insert_version(staged, &parts);
         }
@@ -321,6 +314,43 @@ impl<'a> Attempt<'a> {
              WHERE id IN (SELECT blob_id FROM registry_files WHERE version_id = $1)",
             id,
         ));
+    }
+
+    /// Connects versions with the parts that were published after them.
+    fn write_late_edges(&mut self) {
+        const INSERT: &str = "INSERT INTO registry_edges (parent_id, child_id)";
+        let (new, package, id) = (self.new, self.package_id, self.version_id);
+        let to_parents = format!(
+            "{INSERT} SELECT a.parent_id, CAST($1 AS BIGINT) FROM registry_absent_parts a \
+             JOIN registry_versions parent ON parent.id = a.parent_id \
+             WHERE a.package_id = $2 AND a.version = $3 ON CONFLICT DO NOTHING"
+        );
+        self.batch.push(sql!(to_parents, id, package, new.name));
+        let absent = Vec::from_iter(&new.absent_parts);
+        for names in absent.chunks(INSERT_ROWS) {
+            let rows = (names.iter()).map(|name| [package.to_value(), name.to_value(), id.into()]);
+            let insert = "INSERT INTO registry_absent_parts (package_id, version, parent_id)";
+            let insert = SqlBuilder::new(sql!(insert))
+                .push_values(rows)
+                .push(sql!("ON CONFLICT DO NOTHING"))
+                .build();
+            self.batch.push(insert);
+        }
+        // An absent part may have arrived since it was looked up, and any part since the version's first publish.
+        let is_repeated = self.find(&new.name).is_some();
+        let mut names = absent;
+        names.extend(new.parts.iter().filter(|_| is_repeated));
+        if !names.is_empty() {
+            let to_parts = format!(
+                "{INSERT} SELECT CAST($1 AS BIGINT), id FROM registry_versions \
+                 WHERE package_id = $2 AND deletion IS NULL AND id = target_id"
+            );
+            let to_parts = SqlBuilder::new(sql!(to_parts, id, package))
+                .push_in("AND version", names)
+                .push(sql!("ON CONFLICT DO NOTHING"))
+                .build();
+            self.batch.push(to_parts);
+        }
     }
 
     fn insert_version(&mut self, staged: &[(String, StagedBlob)], parts: &[(VersionId, u64)]) {

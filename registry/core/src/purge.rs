@@ -196,6 +196,7 @@ fn remove_versions(ids: &[VersionId]) -> impl Iterator<Item = Statement> {
          AND v.package_id = registry_aliases.package_id AND v.version = registry_aliases.version)",
         "DELETE FROM registry_dependencies WHERE version_id IN ({ids})",
         "DELETE FROM registry_edges WHERE parent_id IN ({ids})",
+        "DELETE FROM registry_absent_parts WHERE parent_id IN ({ids})",
         "DELETE FROM registry_versions WHERE id IN ({ids})",
     ]
     .into_iter()

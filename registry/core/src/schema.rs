@@ -184,8 +184,18 @@ const PUBLISH_POLICY: &str =
 const UNCHECKED: &str =
     "ALTER TABLE registry_versions ADD COLUMN is_unchecked BIGINT NOT NULL DEFAULT 0";
 
-const PARTIAL_INDEXES: &str =
-    "ALTER TABLE registry_owners ADD COLUMN allow_partial_indexes BIGINT NOT NULL DEFAULT 0";
+/// A row of `registry_absent_parts` names a version that a parent listed without having it, and stays until the parent
+/// is purged. `parent_id` is not a foreign key, because frontends of 1.1.0 purge versions without these rows.
+const PARTIAL_INDEXES: &str = "
+ALTER TABLE registry_owners ADD COLUMN allow_partial_indexes BIGINT NOT NULL DEFAULT 0;
+CREATE TABLE registry_absent_parts (
+    package_id BIGINT NOT NULL,
+    version TEXT NOT NULL,
+    parent_id BIGINT NOT NULL,
+    PRIMARY KEY (package_id, version, parent_id)
+);
+CREATE INDEX registry_absent_parts_parent ON registry_absent_parts (parent_id)
+";
 
 /// Lets a job page through an owner's packages.
 const PACKAGES_BY_ID: &str =

@@ -86,7 +86,7 @@ impl Push<'_> {
         size: u64,
     ) -> Result<NewVersion, OciError> {
         let blobs = self.resolve_blobs(manifest).await?;
-        let parts = self.resolve_manifests(manifest).await?;
+        let (parts, absent_parts) = self.resolve_manifests(manifest).await?;
         let config = manifest
             .config
             .as_ref()
@@ -98,7 +98,7 @@ impl Push<'_> {
         let platforms = manifest
             .manifests
             .iter()
-            .filter(|entry| parts.contains(&entry.digest.to_string()))
+            .filter(|entry| !absent_parts.contains(&entry.digest.to_string()))
             .filter_map(|entry| entry.platform.as_ref());
         let platforms: BTreeSet<_> = platforms
             .chain([&config.platform])
@@ -123,6 +123,7 @@ impl Push<'_> {
                 .map(|(digest, blob)| (digest.file_name(), FileContent::Stored(blob)))
                 .collect(),
             parts,
+            absent_parts,
             source: self.source_repository(source).await?,
             ..NewVersion::default()
         })
@@ -152,8 +153,11 @@ impl Push<'_> {
         Ok(blobs)
     }
 
-    /// Returns the entries of an index that are stored. Others are refused, unless the owner allows partial indexes.
-    async fn resolve_manifests(&self, manifest: &Manifest) -> Result<Vec<String>, OciError> {
+    /// Returns the stored and the absent entries of an index. The latter need an owner who allows partial indexes.
+    async fn resolve_manifests(
+        &self,
+        manifest: &Manifest,
+    ) -> Result<(Vec<String>, BTreeSet<String>), OciError> {
         let names: Vec<_> = manifest
             .manifests
             .iter()
@@ -164,23 +168,25 @@ impl Push<'_> {
             .registry
             .find_versions(&self.target, &names)
             .await?;
-        let (mut present, mut absent) = (Vec::new(), None);
+        let (mut present, mut absent) = (Vec::new(), BTreeSet::new());
         for (descriptor, name) in manifest.manifests.iter().zip(names) {
             match stored.iter().find(|version| version.name == name) {
                 Some(version) => {
                     check_size(descriptor, Summary::decode(&version.metadata).size)?;
                     present.push(name);
                 }
-                None => absent = absent.or(Some(descriptor)),
+                None => {
+                    absent.insert(name);
+                }
             }
         }
-        if let Some(descriptor) = absent {
+        if let Some(name) = absent.first() {
             let policy = self.context.registry.publish_policy(self.target.owner());
             if !policy.await?.allow_partial_indexes || present.is_empty() {
-                return Err(missing(descriptor));
+                return Err(RegistryError::MissingContent(name.clone()).into());
             }
         }
-        Ok(present)
+        Ok((present, absent))
     }
 
     /// Reads an image's configuration. The registry does not require it to be valid.

@@ -119,15 +119,19 @@ impl Push<'_> {
         Ok(self.progress(StatusCode::NO_CONTENT, &self.session(id).await?))
     }
 
-    /// `PATCH /v2/{name}/blobs/uploads/{id}`. The bytes that arrive are kept, also if the request is cut.
+    /// `PATCH /v2/{name}/blobs/uploads/{id}`.
     pub(crate) async fn append_chunk(self, id: &str) -> Result<Response, OciError> {
-        let (context, session) = (self.context, self.session(id).await?);
-        let (offset, options) = (session.size, self.options(None));
-        let length = match self.chunk_length(&session) {
-            Ok(length) => length,
-            Err(error) => return Ok(self.refuse_chunk(error, &session)),
-        };
-        let limit = options.max_size;
+        let mut session = self.session(id).await?;
+        Ok(match self.receive_chunk(&mut session).await {
+            Ok(()) => self.progress(StatusCode::ACCEPTED, &session),
+            Err(error) => self.refuse_chunk(error, &session),
+        })
+    }
+
+    /// Appends the request's body to a session. The bytes that arrive are kept, also if the request is cut.
+    async fn receive_chunk(&self, session: &mut UploadSession) -> Result<(), OciError> {
+        let (context, offset, options) = (self.context, session.size, self.options(None));
+        let (length, limit) = (self.chunk_length(session)?, options.max_size);
         if length.is_some_and(|it| it.saturating_add(offset) > limit) {
             return Err(BlobError::TooLarge { limit }.into());
         }
@@ -135,43 +139,42 @@ impl Push<'_> {
         self.check_quota(offset).await?;
         let active = context.uploads.register((session.id, self.session_owner()));
         let (blobs, body) = (context.state.forge.blobs.clone(), context.stream_body());
-        let fault = body.fault();
+        let (before, fault) = (session.clone(), body.fault());
         let append = Box::pin(async move {
             let (any_length, body) = (Expected::default(), active.until_cut(body));
             let appended = blobs
-                .append(&session, offset, &options, &any_length, body)
+                .append(&before, offset, &options, &any_length, body)
                 .await;
-            appended.map(|session| (session, active.is_taken_over()))
+            appended.map(|after| (after, active.is_taken_over()))
         });
-        let (session, is_taken_over) = run_detached(&context.state.runtime, append).await?;
-        let outcome = match fault.get().or(is_taken_over.then_some(BodyError::Broken)) {
+        let (after, is_taken_over) = run_detached(&context.state.runtime, append).await?;
+        *session = after;
+        match fault.get().or(is_taken_over.then_some(BodyError::Broken)) {
             Some(error) => Err(error.into()),
             None => check_length(length, Some(session.size - offset)),
-        };
-        Ok(match outcome {
-            Ok(()) => self.progress(StatusCode::ACCEPTED, &session),
-            Err(error) => self.refuse_chunk(error, &session),
-        })
+        }
     }
 
-    /// `PUT /v2/{name}/blobs/uploads/{id}`.
+    /// `PUT /v2/{name}/blobs/uploads/{id}`. A body without a `Content-Range` is not kept if the request fails, because
+    /// its client repeats the whole request.
     pub(crate) async fn finish_upload(self, id: &str) -> Result<Response, OciError> {
-        let (context, session) = (self.context, self.session(id).await?);
+        let (context, mut session) = (self.context, self.session(id).await?);
         let no_digest =
             || Code::DigestInvalid.error("the request that closes an upload needs ?digest=");
         let digest: Digest = context.query.get("digest").ok_or_else(no_digest)?.parse()?;
-        let expected = match self.chunk_length(&session) {
-            Ok(length) => expect(
-                &digest,
-                length.map(|length| length.saturating_add(session.size)),
-            ),
-            Err(error) => return Ok(self.refuse_chunk(error, &session)),
-        };
-        self.check_quota(session.size).await?;
         let (blobs, options) = (&context.state.forge.blobs, self.options(Some(&digest)));
-        let staged = blobs
-            .complete(&session, &options, &expected, context.stream_body())
-            .await?;
+        let staged = if context.header(header::CONTENT_RANGE).is_some() {
+            if let Err(error) = self.receive_chunk(&mut session).await {
+                return Ok(self.refuse_chunk(error, &session));
+            }
+            let expected = expect(&digest, None);
+            blobs.join_parts(&session, &options, &expected).await?
+        } else {
+            self.check_quota(session.size).await?;
+            let size = (context.content_length()).map(|it| it.saturating_add(session.size));
+            let (expected, body) = (expect(&digest, size), context.stream_body());
+            blobs.complete(&session, &options, &expected, body).await?
+        };
         context.registry.add_blob(&self.target, &staged).await?;
         Ok(created(self.image, "blobs", &digest))
     }

@@ -427,12 +427,20 @@ async fn an_owner_can_allow_an_index_with_absent_platforms() {
         .await
         .fails(404, "MANIFEST_UNKNOWN");
 
-    // A later push of the whole image makes the index hold the other platform too.
-    alice.push(APP, "v1", &index).await;
+    // The index holds a platform that is pushed later, so nothing can remove it.
+    alice.put_manifest(APP, "v2", &index).await.ok(201);
+    alice.push(APP, &arm.digest(), &arm).await;
+    alice.assert_pulls(APP, "v1", &index).await;
     for entry in [&amd, &arm] {
         alice
             .manifest("DELETE", APP, &entry.digest())
             .await
             .fails(405, "DENIED");
     }
+
+    alice.push(APP, "v1", &index).await;
+    alice.manifest("DELETE", APP, &index.digest()).await.ok(202);
+    assert_eq!(h.count("registry_absent_parts").await, 1);
+    h.pass(Duration::from_secs(8 * 24 * 3600)).await;
+    assert_eq!(h.count("registry_absent_parts").await, 0);
 }

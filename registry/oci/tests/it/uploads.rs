@@ -67,13 +67,12 @@ async fn a_chunked_upload_resumes_on_another_frontend() {
         .fails(404, "BLOB_UPLOAD_UNKNOWN");
 }
 
-#[tokio::test]
-async fn a_cut_chunk_keeps_the_bytes_that_arrived() {
-    let h = Harness::start().await;
-    let location = h.alice.start_upload("alice/app").await;
-    let request = Request::new("PATCH", &location).token(h.alice.bearer.as_ref().unwrap());
-    let start = format!("{}\r\nabcd", request.body(OCTETS, "abcdefg").head());
-    let mut connection = TcpStream::connect(h.forge.address).await.unwrap();
+/// Sends a request without the last two bytes of its body, and returns the range that the upload has then.
+async fn cut(client: &Client, location: &str, request: Request, body: &str) -> String {
+    let bearer = format!("Bearer {}", client.bearer.as_ref().unwrap());
+    let request = request.header("Authorization", &bearer).body(OCTETS, body);
+    let start = format!("{}\r\n{}", request.head(), &body[..body.len() - 2]);
+    let mut connection = TcpStream::connect(client.address).await.unwrap();
     connection.write_all(start.as_bytes()).await.unwrap();
     connection.shutdown().await.unwrap();
     let mut response = String::new();
@@ -83,16 +82,26 @@ async fn a_cut_chunk_keeps_the_bytes_that_arrived() {
         .unwrap()
         .unwrap();
     assert!(response.starts_with("HTTP/1.1 400"), "{response}");
+    let status = client.get(location).await.ok(204);
+    status.header("range").unwrap().to_owned()
+}
 
-    let status = h.alice.get(&location).await.ok(204);
-    assert_eq!(status.header("range"), Some("0-3"));
-    h.alice.patch(&location, "4-6", "efg").await.ok(202);
-    h.alice
-        .finish(&location, &sha256("abcdefg"), "")
-        .await
-        .ok(201);
-    let pulled = h.alice.blob("GET", "alice/app", "abcdefg").await.ok(200);
-    assert_eq!(pulled.text(), "abcdefg");
+#[tokio::test]
+async fn a_cut_chunk_keeps_the_bytes_that_arrived() {
+    let h = Harness::start().await;
+    let (alice, content) = (&h.alice, "abcdefgh");
+    let location = alice.start_upload("alice/app").await;
+    let put = || Request::new("PUT", &format!("{location}?digest={}", sha256(content)));
+    let patch = Request::new("PATCH", &location);
+    assert_eq!(cut(alice, &location, patch, "abcde").await, "0-2");
+    // A client that names no range repeats its whole request.
+    assert_eq!(cut(alice, &location, put(), "defgh").await, "0-2");
+    let ranged = put().header("Content-Range", "3-7");
+    assert_eq!(cut(alice, &location, ranged, "defgh").await, "0-5");
+    let rest = put().header("Content-Range", "6-7").body(OCTETS, "gh");
+    alice.send(rest).await.ok(201);
+    let pulled = alice.blob("GET", "alice/app", content).await.ok(200);
+    assert_eq!(pulled.text(), content);
 }
 
 #[tokio::test]
@@ -209,8 +218,6 @@ async fn a_mount_needs_a_token_for_its_source() {
 
 #[tokio::test]
 async fn slow_uploads_do_not_block_the_accounts_other_pushes() {
-    use tokio::io::{AsyncReadExt, AsyncWriteExt};
-
     let h = Harness::start().await;
     let pushes = async {
         let mut stalled = Vec::new();
@@ -222,9 +229,7 @@ async fn slow_uploads_do_not_block_the_accounts_other_pushes() {
                 h.alice.start_upload("alice/app").await,
                 h.alice.bearer.as_ref().unwrap(),
             );
-            let mut stream = tokio::net::TcpStream::connect(h.alice.address)
-                .await
-                .unwrap();
+            let mut stream = TcpStream::connect(h.alice.address).await.unwrap();
             stream.write_all(head.as_bytes()).await.unwrap();
             // The server sends this when it begins to wait for the body.
             let mut status = [0; 12];
@@ -235,6 +240,6 @@ async fn slow_uploads_do_not_block_the_accounts_other_pushes() {
         }
         h.alice.push("alice/app", "v1", &Image::new("layer")).await;
     };
-    let pushed = tokio::time::timeout(std::time::Duration::from_secs(60), pushes).await;
+    let pushed = tokio::time::timeout(Duration::from_secs(60), pushes).await;
     assert!(pushed.is_ok(), "a push waits for the slow uploads");
 }
