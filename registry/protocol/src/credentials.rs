@@ -36,7 +36,7 @@ pub(crate) async fn hide_path_token(
     let uri = request.uri().clone();
     let mut path = Vec::from_iter(uri.path().split('/').filter(|it| !it.is_empty()));
     let start = if path.starts_with(&["api"]) {
-        4
+        crate::routes::api_segments(&path)
     } else {
         crate::aliases::split(&path).map_or(2, |it| it.1)
     };

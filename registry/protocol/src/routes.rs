@@ -255,17 +255,13 @@ async fn find_address(server: &PackageServer, path: &[String]) -> Result<Address
         })
     };
     let (named, segments) = match Vec::from_iter(path.iter().map(String::as_str))[..] {
-        ["api", "packages", owner, name, ref rest @ ..] => {
+        ref whole @ ["api", "packages", owner, name, ..] => {
             let (format, owner) = (format(name)?, owner.to_owned());
             return Ok(Address {
                 format,
                 owner,
                 named: None,
-                segments: if rest.starts_with(&["-", "public"]) {
-                    6
-                } else {
-                    4
-                },
+                segments: api_segments(whole),
                 alias_path: None,
             });
         }
@@ -294,6 +290,14 @@ async fn find_address(server: &PackageServer, path: &[String]) -> Result<Address
         segments,
         alias_path: None,
     })
+}
+
+/// Returns the number of segments that name the registry in a path below `/api`.
+pub(crate) fn api_segments(path: &[&str]) -> usize {
+    match path {
+        ["api", "packages", _, _, "-", "public", ..] => 6,
+        _ => 4,
+    }
 }
 
 fn find_host_route(server: &PackageServer, path: &[&str]) -> Option<Address> {

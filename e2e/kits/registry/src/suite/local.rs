@@ -310,6 +310,9 @@ pub async fn private_packages_are_hidden_and_public_files_are_cacheable<F: Fixtu
     assert_eq!(offered_to::<F>(&base, "open", anonymous).await, ["1.0.0"]);
     expect(401, anonymous(&private).await);
     expect(404, bob(&private).await);
+    let at_public_address = |path: &str| path.replacen(&base, &format!("{base}/-/public"), 1);
+    expect(404, anonymous(&at_public_address(&private)).await);
+    expect(200, anonymous(&at_public_address(&public)).await);
     assert_eq!(
         h.get(&private).await.header("cache-control"),
         Some("private, no-cache")

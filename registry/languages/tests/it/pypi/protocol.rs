@@ -417,7 +417,10 @@ async fn a_token_for_names_as_written_publishes_and_lists_their_projects() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_public_address_hides_private_packages_without_a_challenge() {
     let h = Harness::start(crate::registry_languages::ALL).await;
+    let hidden = format!("{BASE}/-/public/simple/hidden/");
+    let missing = expect(404, h.forge.get(&hidden).await);
     wheel("hidden", "1.0", "").publish(&h).await;
+    assert_eq!(h.forge.get(&hidden).await.text(), missing.text());
     h.publish_publicly().await;
     wheel("open", "1.0", "").publish(&h).await;
     for (name, usual, public) in [
