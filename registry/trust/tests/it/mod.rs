@@ -215,7 +215,14 @@ async fn a_job_learns_which_claim_differs_and_can_burn_its_token() {
 #[test]
 fn a_scope_covers_the_names_that_its_type_treats_as_one() {
     let words = "my-tool my_tool my.tool my__tool My-Tool My_Tool mytool my-tools";
-    let shapes = ["#", "acme/#", "acme:#", "acme/#/aws", "example.org/#"];
+    let shapes = [
+        "#",
+        "acme/#",
+        "acme.#",
+        "acme:#",
+        "acme/#/aws",
+        "example.org/#",
+    ];
     for format in crate::registry_management::harness::ALL.iter() {
         let kind = format.name();
         let names = shapes

@@ -82,4 +82,11 @@ pub(super) const BREAKS: &[Break] = &[
         query: "SELECT u.name FROM trusted_publishers t JOIN users u ON u.id = t.owner_id \
              WHERE t.rule LIKE '%\"repository\":%' AND t.rule NOT LIKE '%\"repository_id\":%'",
     },
+    Break {
+        effect: "the tokens or trusted publishers of these accounts cover all spellings of a PyPI or Cargo name",
+        step: "delete those that relied on a spelling not matching",
+        query: "SELECT u.name FROM users u WHERE u.id IN (SELECT user_id FROM tokens \
+             WHERE scopes LIKE '%package-only:pypi/%/%' OR scopes LIKE '%package-only:cargo/%/%') \
+             OR u.id IN (SELECT owner_id FROM trusted_publishers WHERE rule LIKE '%\"pypi/%' OR rule LIKE '%\"cargo/%')",
+    },
 ];
