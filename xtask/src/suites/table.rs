@@ -85,7 +85,7 @@ pub(crate) const SUITES: &[Suite] = &[
     // Registries.
     suite("oci", 1, "./dev clients oci", "jepsen/src/clients/oci registry/core registry/oci").runs_with(clients::oci).needs("micromamba"),
     suite("packages", 60, "./dev clients packages", "registry xtask/src/package_clients").runs_with(package_clients::run_all)
-        .needs("micromamba apk").may_skip(&["*: *_MIRROR_FILES is not set", "*: WINGET_OPENAPI does not name *"]),
+        .needs("micromamba apk").may_skip(&["*: *_MIRROR_FILES is not set", "*: WINGET_OPENAPI does not name *", "*: no script runs *"]),
     suite("proxy", 11, "./dev clients proxy", "e2e/proxy/builds.test.js e2e/proxy/disconnected.test.js e2e/proxy registry").runs_with(proxy_clients::run).needs("micromamba"),
 
     // CI and deployment.

@@ -9,6 +9,7 @@ use runtime::{Random, SeededRandom};
 use serde_json::json;
 use tokio::process::Command;
 
+use crate::registry_management::set_up::follow_pages;
 use crate::registry_oci::harness::{Expect, Harness};
 use crate::registry_oci::image::{Image, sha256};
 
@@ -199,4 +200,9 @@ async fn skopeo_pulls_through_a_virtual_registry_and_a_mirror() {
     upstream.forge.stop().await;
     run(format!("{mirrored} oci:warm")).await.unwrap();
     assert_layout(&directory.join("warm"), &index);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn docker_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("container", &["docker"])).await;
 }

@@ -8,6 +8,7 @@ use registry_upstream::VirtualSettings;
 use super::{BASE, push};
 use crate::registry_languages::nuget::client::{restored, shell, write_project};
 use crate::registry_languages::nuget::nupkg;
+use crate::registry_management::set_up::follow_pages;
 
 const DEPENDS_ON_BASE: &str = "<dependencies><dependency id='base' version='0.5'/></dependencies>";
 
@@ -114,4 +115,9 @@ async fn powershell_finds_and_saves_private_packages_with_their_dependencies() {
         shell.read("saved/base.0.5.0.nupkg"),
         package("base", "0.5.0", "")
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn choco_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("chocolatey", &["choco"])).await;
 }

@@ -22,7 +22,7 @@ const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The types whose clients send a token only over HTTPS.
 const NEED_TLS: [&str; 2] = ["go", "terraform"];
-/// The types whose clients `./dev clients` cannot install.
+/// The types whose clients `./dev clients` cannot install. Their tests are reported as skipped.
 const WITHOUT_CLIENT: [&str; 3] = ["chocolatey", "homebrew", "winget"];
 /// The types whose instructions only download files, and which their own tests run.
 const WITHOUT_SETTINGS: [&str; 3] = ["onnx", "pytorch", "tensorflow"];
@@ -58,9 +58,21 @@ fn trusted_certificate(forge: &TestForge, shell: &mut Shell) -> ServerCertificat
     ServerCertificate::open(path, shell.path("tls.key"), forge.forge.db.now()).unwrap()
 }
 
-/// Follows a type's instructions with the client that `programs` starts with. It is skipped if one is missing.
+fn has_script(package_type: &str) -> bool {
+    let name = format!("{package_type}.sh");
+    Path::new(SCRIPTS).join(name).exists()
+}
+
+/// Follows a type's instructions with the client that `programs` starts with. It is skipped if a program or the type's
+/// script is missing.
 #[expect(clippy::print_stdout, reason = "a skipped test prints its reason")]
 pub(crate) async fn follow_pages(package_type: &str, programs: &[&str]) {
+    let client = programs[0];
+    if !has_script(package_type) {
+        return println!(
+            "SKIPPED: no script runs {client}, which `./dev clients TYPE` cannot install"
+        );
+    }
     let Some(mut shell) = Shell::with(&[programs, &["curl"]].concat()) else {
         return;
     };
@@ -87,7 +99,7 @@ pub(crate) async fn follow_pages(package_type: &str, programs: &[&str]) {
     for (name, value) in [
         ("SCRIPTS", SCRIPTS),
         ("TYPE", package_type),
-        ("CLIENT", programs[0]),
+        ("CLIENT", client),
         ("SITE", site.as_str()),
         ("PASSWORD", PASSWORD),
     ] {
@@ -101,8 +113,7 @@ pub(crate) async fn follow_pages(package_type: &str, programs: &[&str]) {
 #[test]
 fn every_type_has_a_script_for_its_instructions() {
     for name in ALL.iter().map(|format| format.name()) {
-        let has_script = Path::new(SCRIPTS).join(format!("{name}.sh")).exists();
         let is_exempt = WITHOUT_CLIENT.contains(&name) || WITHOUT_SETTINGS.contains(&name);
-        assert_ne!(has_script, is_exempt, "{name}");
+        assert_ne!(has_script(name), is_exempt, "{name}");
     }
 }

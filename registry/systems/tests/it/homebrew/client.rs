@@ -9,6 +9,7 @@ use registry_upstream::VirtualSettings;
 use serde_json::{Value, json};
 
 use super::{BASE, bottle_block, formula, sha256, upload};
+use crate::registry_management::set_up::follow_pages;
 
 /// How `brew update` brings a tap up to date.
 const UPDATE: &str = "cd tap; git fetch --tags --force origin refs/heads/main:refs/remotes/origin/main
@@ -177,4 +178,9 @@ async fn bottles_that_skopeo_pushes_are_served_by_their_file_names() {
         .get(&path("x86_64_linux").replace("/tap/", "/open/"))
         .await;
     assert_eq!(expect(200, response).body, linux);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn brew_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("homebrew", &["brew"])).await;
 }

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::{
     BASE, data, form, installer, manifests, search_request, sha256, singleton, texts, upload,
 };
+use crate::registry_management::set_up::follow_pages;
 
 fn installer_path(package: &Value) -> &str {
     let url = package["Versions"][0]["Installers"][0]["InstallerUrl"].as_str();
@@ -301,4 +302,9 @@ async fn powershell_publishes_with_the_instructions() {
         data(&h, "Acme.Demo").await["Versions"][0]["Locales"][0]["PackageName"],
         "Werkzeug"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn winget_follows_the_pages_and_still_installs_public_packages() {
+    Box::pin(follow_pages("winget", &["winget"])).await;
 }
