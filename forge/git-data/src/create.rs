@@ -85,7 +85,7 @@ impl GitData {
     }
 
     /// Creates a commit. Without a signature of the client, the site signs it if its author and
-    /// committer are the writer's default identity.
+    /// committer are the writer's default identity, and rules cannot take it for one that the site generated.
     #[boxed::future]
     pub async fn create_commit(
         &self,
@@ -99,11 +99,13 @@ impl GitData {
         }
         let signer: Option<Arc<dyn CommitSigner>> = match (client_signature, writer.viewer.user()) {
             (Some(text), _) => Some(Arc::new(ClientSignature(text))),
-            (None, Some(user)) => {
+            (None, Some(user))
+                if !SiteSigner::is_generated(&commit.message, commit.parents.len()) =>
+            {
                 let own = signature(user, now(&self.state));
                 SiteSigner::for_committer(&self.state.forge, &own, false).await?
             }
-            (None, None) => None,
+            (None, _) => None,
         };
         let inputs = [commit.parents.clone(), vec![commit.tree]].concat();
         let build: Build = Box::new(move |overlay| {

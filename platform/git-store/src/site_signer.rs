@@ -22,6 +22,16 @@ pub struct SiteSigner {
 }
 
 impl SiteSigner {
+    /// Whether a message is one that the site writes itself, for a merge or a repository's first commit. With the
+    /// site's signature, such a commit need not match the patterns that rules require.
+    pub fn is_generated(message: &[u8], parents: usize) -> bool {
+        match parents {
+            0 => message.trim_ascii_end() == b"Initial commit",
+            1 => false,
+            _ => message.starts_with(b"Merge "),
+        }
+    }
+
     /// Returns a signer for commits under the user's own names and addresses; `None` without a key.
     pub(crate) async fn for_user(
         forge: &Forge,

@@ -12,7 +12,7 @@ use frontend_content::{decode_path, read_decoded_commit};
 use git_id::ObjectId;
 use git_pack::{Header, Kind, Objects, ReadError};
 use git_services::{FileChange, Mode, visit_changes};
-use git_store::{NewCommit, NewCommits};
+use git_store::{NewCommit, NewCommits, SiteSigner};
 use regex::Regex;
 
 use super::offence::{Offence, Problem};
@@ -269,15 +269,10 @@ impl Texts {
         let read = read_decoded_commit(objects, &id)?;
         let read = read.ok_or(ReadError::Missing { id, referrer: None })?;
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim_end().to_owned();
-        let message = text(&read.message);
         Ok(Self {
             is_generated: is_of_site
-                && match commit.parents.len() {
-                    0 => message == "Initial commit",
-                    1 => false,
-                    _ => message.starts_with("Merge "),
-                },
-            message,
+                && SiteSigner::is_generated(&read.message, commit.parents.len()),
+            message: text(&read.message),
             author: text(&read.author.email),
             committer: text(&read.committer.email),
         })

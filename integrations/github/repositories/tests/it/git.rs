@@ -35,6 +35,9 @@ bob POST ~/git/trees {"base_tree":"$tree","tree":[{"path":"README.md","mode":"10
 bob POST ~/git/commits {"message":"Two","tree":"$tree","parents":["$one"],
   "author":{"name":"alice","email":"alice@noreply.localhost","date":"2024-01-31T12:00:00+01:00"}}
   => 201; /committer/date = 2024-01-31T11:00:00Z; /verification/reason = unsigned; /sha as $two
+bob POST ~/git/commits {"message":"Merge all","tree":"$tree","parents":["$root","$two"]} => 201; /verification/reason = unsigned
+bob POST ~/git/commits {"message":"Initial commit","tree":"$tree"} => 201; /verification/reason = unsigned
+bob POST ~/git/commits {"message":"Join all","tree":"$tree","parents":["$root","$two"]} => 201; /verification/reason = valid
 bob POST ~/git/commits {"message":"Signed","tree":"4b825dc642cb6eb9a060e54bf8d69288fbee4904","signature":"a\nb"}
   => 201; /verification/signature = a\nb\n; /verification/verified = false; /sha as $orphan
 bob POST ~/git/tags {"tag":"v1","message":"First","object":"$two","type":"commit"} => 201; /sha as $tag
