@@ -180,7 +180,19 @@ impl Context {
         let found = found
             .ok_or_else(|| Error::not_found(format!("the upstream has no file {}", file.name)))?;
         self.note_file(&admitted, &fetch, found.is_removed()).await;
-        Ok(FileContent::Upstream(found.into()))
+        let cutoff = self.source.policy.cutoff_of(&package.name, self.now());
+        let Some(cutoff) = cutoff.filter(|_| self.format.is_replaceable(file)) else {
+            return Ok(FileContent::Upstream(found.into()));
+        };
+        let entry = found.finish().await?;
+        let existed = match admitted.remote.is_own(location) {
+            true => entry.existed(),
+            false => entry.stored,
+        };
+        match existed <= cutoff {
+            true => Ok(FileContent::Upstream(Content::Cached(entry).into())),
+            false => Err(self.too_new(&format!("the content of {}", file.name))),
+        }
     }
 
     /// Whether the address is a remote, for which [`mirror`](Self::mirror) works.

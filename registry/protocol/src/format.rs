@@ -8,7 +8,7 @@ use axum::response::{IntoResponse, Response};
 use chunking::DigestSet;
 use runtime::Timestamp;
 
-use crate::{Context, Error, PackageIndex, Release, Result, Upstream, VersionState};
+use crate::{Context, Error, PackageIndex, Release, ReleaseFile, Result, Upstream, VersionState};
 
 /// The end of the address at which an owner's registry responds with 404, and not 401, to anonymous clients.
 pub(crate) const PUBLIC_PATH: &str = "/-/public";
@@ -121,6 +121,12 @@ pub trait Format: Debug + Send + Sync {
     /// Whether the publisher may have chosen the date of an upstream's version. The version is then no older
     /// than the first index that listed it.
     fn has_claimed_date(&self, _release: &Release) -> bool {
+        false
+    }
+
+    /// Whether an upstream's file can get other content while its index stays the same, unnoticed by clients. For the
+    /// minimum age, it is then also dated when it is downloaded.
+    fn is_replaceable(&self, _file: &ReleaseFile) -> bool {
         false
     }
 

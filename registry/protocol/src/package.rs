@@ -401,6 +401,16 @@ impl Context {
         }))
     }
 
+    /// Checks that a client may download an upstream's package directly, which the minimum age forbids.
+    pub fn check_direct_download(&self, name: &str) -> Result<()> {
+        match self.source.policy.cutoff_of(name, self.now()) {
+            None => Ok(()),
+            Some(_) => Err(Error::forbidden(format!(
+                "{name} cannot be cached, so its age is unknown: add it to this registry's minimum_age_exempt"
+            ))),
+        }
+    }
+
     pub(crate) fn too_new(&self, what: &str) -> Error {
         let hours = self.source.policy.minimum_age().as_secs() / 3600;
         Error::forbidden(format!(

@@ -181,6 +181,12 @@ impl Remote {
         url.map_err(|error| self.failed(format!("it names an invalid URL: {error}")))
     }
 
+    /// Whether a location is on the upstream's own server. Any other host may be a publisher's.
+    pub fn is_own(&self, location: &str) -> bool {
+        let origins = [location, ""].map(|it| self.url(it).map(|url| url.origin()));
+        matches!(origins, [Ok(a), Ok(b)] if a == b)
+    }
+
     /// Returns the error that this remote's upstream has failed.
     pub fn failed(&self, cause: impl ToString) -> UpstreamError {
         UpstreamError::Unavailable {

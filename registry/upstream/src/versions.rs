@@ -168,12 +168,11 @@ pub struct ListedFile {
 
 impl ListedFile {
     /// Returns a time at which the file certainly existed: its arrival, or the `Last-Modified` of the upstream's
-    /// own server. Any other host may be the publisher's.
+    /// own server.
     pub fn existed(&self, remote: &Remote) -> Timestamp {
-        let origin = |location: &str| remote.url(location).ok().map(|url| url.origin());
-        let source = self.source_url.as_deref().and_then(origin);
+        let is_own = (self.source_url.as_deref()).is_some_and(|it| remote.is_own(it));
         match self.modified {
-            Some(modified) if source.is_some() && source == origin("") => modified.min(self.stored),
+            Some(modified) if is_own => modified.min(self.stored),
             _ => self.stored,
         }
     }

@@ -14,7 +14,8 @@ use axum::Json;
 use axum::response::{IntoResponse, Response};
 use registry_common::file_names::check_name;
 use registry_protocol::{
-    Context, Error, Format, Instruction, OrInvalid, PackageIndex, Release, Result, Setup, Upstream,
+    Context, Error, Format, Instruction, OrInvalid, PackageIndex, Release, ReleaseFile, Result,
+    Setup, Upstream,
 };
 use serde_json::json;
 
@@ -33,6 +34,10 @@ impl Format for Helm {
 
     fn canonical_name(&self, name: &str) -> Result<String> {
         check_name(name)
+    }
+
+    fn is_replaceable(&self, file: &ReleaseFile) -> bool {
+        upstream::is_replaceable(file)
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

@@ -65,6 +65,12 @@ fn layer_location(address: &str, version: &str, kind: &str, sha256: &str) -> Opt
     Some(url.into())
 }
 
+/// Whether a file is an archive with a digest neither in its entry nor in its address.
+pub(super) fn is_replaceable(file: &ReleaseFile) -> bool {
+    let is_pinned = matches!(&file.source, FileSource::Upstream(url) if url.starts_with("oci://") && url.contains("sha256"));
+    file.name.ends_with(".tgz") && file.checksums.sha256.is_empty() && !is_pinned
+}
+
 fn parse_entry(entry: Value) -> Option<Release> {
     let Value::Object(entry) = entry else {
         return None;

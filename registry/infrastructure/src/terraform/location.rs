@@ -76,20 +76,24 @@ impl Location {
 
 impl Archive {
     /// Returns the module's path without a wildcard, which clients do not expand. `None` means that
-    /// the archive is unavailable, or cannot replace the upstream's own address.
-    pub(super) async fn directory(&self, context: &Context, package: &Package) -> Option<String> {
+    /// the archive is unavailable, or cannot replace the upstream's own address. If the registry's rules
+    /// refuse it, the client must not get that address either.
+    pub(super) async fn directory(
+        &self,
+        context: &Context,
+        package: &Package,
+    ) -> Result<Option<String>> {
         let Some(rest) = self.directory.strip_prefix(ANY_DIRECTORY) else {
-            return Some(self.directory.clone());
+            return Ok(Some(self.directory.clone()));
         };
-        let bytes = context
-            .read_file(package, &self.file, MAX_SEARCHED_BYTES)
-            .await
-            .ok()?;
-        let top = context
-            .blocking(move || Ok(top_directory(&bytes)))
-            .await
-            .ok()??;
-        Some(format!("//{top}{rest}"))
+        let read = context.read_file(package, &self.file, MAX_SEARCHED_BYTES);
+        let bytes = match read.await {
+            Ok(bytes) => bytes,
+            Err(error) if error.status == StatusCode::FORBIDDEN => return Err(error),
+            Err(_) => return Ok(None),
+        };
+        let top = context.blocking(move || Ok(top_directory(&bytes))).await?;
+        Ok(top.map(|top| format!("//{top}{rest}")))
     }
 }
 

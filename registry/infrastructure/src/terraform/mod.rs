@@ -19,7 +19,7 @@ use axum::Json;
 use axum::response::{IntoResponse, Response};
 use registry_common::parse::compare_semver;
 use registry_protocol::{
-    Context, Error, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+    Context, Error, Format, Instruction, PackageIndex, ReleaseFile, Result, Setup, Upstream,
 };
 use serde_json::json;
 
@@ -68,6 +68,11 @@ impl Format for Terraform {
 
     fn ignores_case(&self) -> bool {
         true
+    }
+
+    fn is_replaceable(&self, file: &ReleaseFile) -> bool {
+        // The checksums of providers are not in their index.
+        [".zip", ".tar.gz"].iter().any(|it| file.name.ends_with(it))
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

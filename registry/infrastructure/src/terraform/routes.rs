@@ -73,12 +73,14 @@ async fn handle_module(context: &Context, name: &str, path: &[&str]) -> Result<R
                 },
             ) = locate(context, name, version).await?;
             if let Some(archive) = archive
-                && let Some(directory) = archive.directory(context, &package).await
+                && let Some(directory) = archive.directory(context, &package).await?
             {
                 let path = ["modules"].into_iter().chain(name.split('/'));
                 let path = Vec::from_iter(path.chain([*version, archive.file.name.as_str()]));
                 address = without_origin(&context.signed_url(&path).await?).to_owned();
                 address.insert_str(address.find('?').unwrap_or(address.len()), &directory);
+            } else {
+                context.check_direct_download(&package.name)?;
             }
             Ok((StatusCode::NO_CONTENT, [(HEADER, address)]).into_response())
         }

@@ -13,8 +13,8 @@ use async_trait::async_trait;
 use axum::Json;
 use axum::response::{IntoResponse, Response};
 use registry_protocol::{
-    Context, DigestSet, Error, Format, Inspector, Instruction, PackageIndex, Release, Result,
-    Setup, Upstream,
+    Context, DigestSet, Error, Format, Inspector, Instruction, PackageIndex, Release, ReleaseFile,
+    Result, Setup, Upstream,
 };
 use serde_json::json;
 
@@ -38,6 +38,10 @@ impl Format for Composer {
 
     fn checksums(&self) -> DigestSet {
         DigestSet::SHA1
+    }
+
+    fn is_replaceable(&self, file: &ReleaseFile) -> bool {
+        upstream::is_replaceable(file)
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

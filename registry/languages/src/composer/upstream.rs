@@ -163,6 +163,14 @@ fn to_release(name: &str, mut fields: Fields, is_packagist: bool) -> Option<Rele
     })
 }
 
+/// Whether an archive has neither a checksum nor an address that names its commit.
+pub(super) fn is_replaceable(file: &ReleaseFile) -> bool {
+    let commit: String = parse::from_metadata(&file.metadata);
+    let is_pinned = commit.len() >= 40
+        && matches!(&file.source, FileSource::Upstream(url) if url.contains(&commit));
+    file.checksums.sha1.is_empty() && !is_pinned
+}
+
 fn to_file(name: &str, version: &str, dist: Dist) -> Option<ReleaseFile> {
     let (sha1, reference) = (
         dist.shasum.unwrap_or_default(),

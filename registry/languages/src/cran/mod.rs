@@ -11,7 +11,8 @@ use std::cmp::Ordering;
 use async_trait::async_trait;
 use axum::response::Response;
 use registry_protocol::{
-    Context, DigestSet, Format, Instruction, PackageIndex, Result, Setup, TargetOf, Upstream,
+    Context, DigestSet, Format, Instruction, PackageIndex, ReleaseFile, Result, Setup, TargetOf,
+    Upstream,
 };
 
 const CRAN: &str = "https://cloud.r-project.org";
@@ -40,6 +41,10 @@ impl Format for Cran {
 
     fn checksums(&self) -> DigestSet {
         DigestSet::MD5
+    }
+
+    fn is_replaceable(&self, file: &ReleaseFile) -> bool {
+        file.checksums.md5.is_empty() && file.checksums.sha256.is_empty()
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

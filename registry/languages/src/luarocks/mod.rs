@@ -14,7 +14,7 @@ use axum::Json;
 use axum::response::{IntoResponse, Response};
 use registry_common::file_names::check_name;
 use registry_protocol::{
-    Context, Error, Format, Instruction, PackageIndex, Result, Setup, Upstream,
+    Context, Error, Format, Instruction, PackageIndex, ReleaseFile, Result, Setup, Upstream,
 };
 use serde_json::json;
 
@@ -33,6 +33,10 @@ impl Format for LuaRocks {
 
     fn canonical_name(&self, name: &str) -> Result<String> {
         check_name(&name.to_ascii_lowercase())
+    }
+
+    fn is_replaceable(&self, _file: &ReleaseFile) -> bool {
+        true
     }
 
     fn compare_versions(&self, a: &str, b: &str) -> Ordering {

@@ -325,3 +325,120 @@ async fn replaced_content_waits_while_the_cached_file_stays_available() {
         );
     }
 }
+
+/// Serves an old index without digests that lists `lib` 1.0.0. Returns the path of its file there, and in a registry.
+fn serve_without_digests(
+    upstream: &StaticUpstream,
+    kind: &str,
+    host: &str,
+) -> (&'static str, &'static str) {
+    let put = |path, index: &str| upstream.put_with(path, LONG_AGO, index.to_owned());
+    let url = format!("{host}/lib.zip");
+    match kind {
+        "composer" => {
+            let version = json!({"name": "acme/lib", "version": "1.0.0", "dist": {"type": "zip", "url": url}});
+            put(
+                "/packages.json",
+                r#"{"metadata-url": "/p2/%package%.json"}"#,
+            );
+            put(
+                "/p2/acme/lib.json",
+                &json!({"packages": {"acme/lib": [version]}}).to_string(),
+            );
+            ("/lib.zip", "")
+        }
+        "cran" => {
+            upstream.put_with(
+                "/src/contrib/PACKAGES.gz",
+                LONG_AGO,
+                gzip(b"Package: lib\nVersion: 1.0.0\n"),
+            );
+            (
+                "/src/contrib/lib_1.0.0.tar.gz",
+                "/src/contrib/lib_1.0.0.tar.gz",
+            )
+        }
+        "helm" => {
+            let entries = json!({"lib": [{"name": "lib", "version": "1.0.0", "urls": [url]}]});
+            put(
+                "/index.yaml",
+                &json!({"apiVersion": "v1", "entries": entries}).to_string(),
+            );
+            ("/lib.zip", "/lib-1.0.0.tgz")
+        }
+        "luarocks" => {
+            put(
+                "/manifest",
+                r#"repository = { lib = { ["1.0.0-1"] = { { arch = "src" } } } }"#,
+            );
+            ("/lib-1.0.0-1.src.rock", "/lib-1.0.0-1.src.rock")
+        }
+        _ => {
+            put("/.well-known/terraform.json", r#"{"modules.v1": "/v1/"}"#);
+            put(
+                "/v1/acme/lib/aws/versions",
+                r#"{"modules": [{"versions": [{"version": "1.0.0"}]}]}"#,
+            );
+            put(
+                "/v1/acme/lib/aws/1.0.0/download",
+                &json!({"location": url}).to_string(),
+            );
+            ("/lib.zip", "/modules/acme/lib/aws/1.0.0/module.zip")
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_file_without_a_digest_is_dated_when_it_is_downloaded() {
+    let formats = [registry_languages::ALL, registry_infrastructure::ALL];
+    let (h, clock) = Harness::start_with_manual_clock(formats.concat().leak()).await;
+    let key = SigningKey::generate("Upstream", 0).unwrap();
+    let (publisher, mut waiting) = (StaticUpstream::start().await, Vec::new());
+    for kind in ["composer", "cran", "helm", "luarocks", "terraform"] {
+        for case in ["old", "replaced", "backdated"] {
+            if case == "backdated" && matches!(kind, "cran" | "luarocks") {
+                continue;
+            }
+            let upstream = StaticUpstream::start().await;
+            let host = if case == "backdated" {
+                &publisher
+            } else {
+                &upstream
+            };
+            let (file, path) = serve_without_digests(&upstream, kind, &host.url);
+            host.put_with(file, if case == "replaced" { &[] } else { LONG_AGO }, case);
+            let (_, [_, base]) =
+                connect(&h, kind, &format!("{kind}-{case}"), &upstream, &key).await;
+            let path = match path {
+                "" => format!("{base}{}", offered(&h, kind, &base).await[0]),
+                path => format!("{base}{path}"),
+            };
+            if case == "old" {
+                assert_eq!(expect(200, h.get(&path).await).text(), case);
+            } else {
+                let refusal = expect(403, h.get(&path).await).text();
+                assert!(refusal.contains("the content of"), "{path}: {refusal}");
+                waiting.push((path, case, upstream));
+            }
+        }
+    }
+    clock.advance(Duration::from_secs(3 * 3600));
+    for (path, case, _upstream) in waiting {
+        assert_eq!(expect(200, h.get(&path).await).text(), case);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_module_that_clients_would_download_directly_is_refused() {
+    let h = Harness::start(registry_infrastructure::ALL).await;
+    let (key, upstream) = (
+        SigningKey::generate("Upstream", 0).unwrap(),
+        StaticUpstream::start().await,
+    );
+    serve_without_digests(&upstream, "terraform", &format!("git::{}", upstream.url));
+    let (_, [open, guarded]) = connect(&h, "terraform", "modules", &upstream, &key).await;
+    let path = "modules/acme/lib/aws/1.0.0/download";
+    expect(204, h.get(&format!("{open}/{path}")).await);
+    let refusal = expect(403, h.get(&format!("{guarded}/{path}")).await);
+    assert!(refusal.text().contains("minimum_age_exempt"));
+}

@@ -35,6 +35,9 @@ pub trait Fixture {
     /// Whether an address can get other content, by an overwrite or after a deletion.
     const HAS_REPLACEABLE_FILES: bool = false;
 
+    /// Whether an upstream's index has the digests of its files.
+    const LISTS_DIGESTS: bool = true;
+
     /// Returns the stored package name for a word such as `demo-lib`.
     fn name(word: &str) -> String {
         word.to_owned()

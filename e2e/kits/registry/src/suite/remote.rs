@@ -312,6 +312,10 @@ pub async fn a_virtual_registry_applies_patterns_and_the_minimum_age<F: Fixture>
 
     h.forge.run_jobs().await;
     clock.advance(Duration::from_secs(3 * 3600));
+    if !F::LISTS_DIGESTS {
+        assert_eq!(status(WORD, "1.0.0").await, 403);
+        clock.advance(Duration::from_secs(3 * 3600));
+    }
     publish_upstream::<F>(&upstream, WORD, "2.0.0").await;
     assert_eq!(offered::<F>(&h, &all, WORD).await, ["1.0.0"]);
     assert_eq!(status(WORD, "1.0.0").await, 200);

@@ -42,6 +42,7 @@ struct Modules;
 
 impl Fixture for Modules {
     const TYPE: &'static str = "terraform";
+    const LISTS_DIGESTS: bool = false;
 
     fn name(word: &str) -> String {
         format!("alice/{word}/aws")

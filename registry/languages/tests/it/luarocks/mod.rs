@@ -54,6 +54,7 @@ struct Rocks;
 
 impl Fixture for Rocks {
     const TYPE: &'static str = "luarocks";
+    const LISTS_DIGESTS: bool = false;
 
     fn version(number: &str) -> String {
         format!("{number}-1")

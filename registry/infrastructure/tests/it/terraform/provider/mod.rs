@@ -13,6 +13,7 @@ struct Providers;
 
 impl Fixture for Providers {
     const TYPE: &'static str = "terraform";
+    const LISTS_DIGESTS: bool = false;
 
     fn name(word: &str) -> String {
         format!("alice/{word}")
