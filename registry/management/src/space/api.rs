@@ -16,7 +16,7 @@ use registry_core::OwnerAccess;
 use runtime::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use utoipa::{IntoParams, ToSchema};
+use utoipa::ToSchema;
 
 use super::list::{Measured, Sorting, Space};
 use super::reclaim::PurgeOptions;
@@ -30,14 +30,14 @@ pub(crate) fn routes() -> ApiRouter {
         .routes(routes!(list_packages))
 }
 
-#[derive(Deserialize, IntoParams)]
+#[derive(Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Path)]
 struct OwnerPath {
     /// The owner's account name.
     owner: String,
 }
 
-#[derive(Default, Deserialize, IntoParams)]
+#[derive(Default, Deserialize, utoipa::IntoParams)]
 #[serde(default)]
 #[into_params(parameter_in = Query)]
 struct TypeFilter {

@@ -27,7 +27,7 @@ async fn required_checks_keep_a_branch_from_being_rewound() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_owner_cannot_rename_transfer_or_delete_its_way_out_of_a_ruleset() {
+async fn an_owner_cannot_leave_a_ruleset_by_changing_properties() {
     let (project, _) = start_site(TestForge::builder()).await;
     let (site, forge) = (&project.forge, &project.forge.frontend().state().forge);
     let app = forge
@@ -96,7 +96,18 @@ async fn an_owner_cannot_rename_transfer_or_delete_its_way_out_of_a_ruleset() {
     ));
     add(&project, &path, json!({ "enforcement": "disabled" })).await;
     forge.properties.delete(&app.owner, "tier").await.unwrap();
+}
 
+#[tokio::test(flavor = "multi_thread")]
+async fn an_owner_cannot_leave_a_ruleset_by_a_rename_or_a_transfer() {
+    let (project, _) = start_site(TestForge::builder()).await;
+    let (site, forge) = (&project.forge, &project.forge.frontend().state().forge);
+    let app = forge
+        .repositories
+        .find("acme", "app")
+        .await
+        .unwrap()
+        .unwrap();
     let mut document = ruleset("Kept", &["deletion"]);
     document["conditions"]["organization_name"] = json!({ "include": ["ac*"] });
     add(&project, OF_SITE, document).await;
