@@ -121,7 +121,7 @@ async fn a_check_of_a_version_keeps_it_from_every_rule_but_is_no_download() {
     for tag in ["running", "virtual", "pushed", "unused"] {
         site.push_image(tag, tag, None).await;
     }
-    site.publish("maven/org:lib", "0-SNAPSHOT 1-SNAPSHOT 2-SNAPSHOT 3")
+    site.publish("alice:maven/org:lib", "0-SNAPSHOT 1-SNAPSHOT 2-SNAPSHOT 3")
         .await;
     site.pass(40 * DAY).await;
     let manifest =
