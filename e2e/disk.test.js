@@ -227,3 +227,31 @@ test('a full disk', { skip }, async (t) => {
     }
   });
 });
+
+test('a purge of one package frees its space, and other deleted ones stay restorable', NEEDS_BROWSER, async (t) => {
+  const { url, password, api, directory } = await serve(t);
+  const headers = { authorization: `Basic ${btoa(`admin:${password}`)}` };
+  const address = (name, version) => `${url}/api/packages/admin/generic/${name}/${version}/file`;
+  const content = { purged: randomBytes(40 * MIB), restored: randomBytes(MIB) };
+  for (const [name, bytes] of Object.entries(content)) {
+    for (const [version, body] of [[1, bytes], [2, 'live']]) assert.ok((await fetch(address(name, version), { method: 'PUT', headers, body })).ok);
+    await api('DELETE', `/packages/admin/generic/${name}/1`);
+  }
+  const used = () => parseInt(spawnSync('du', ['-sm', directory], { encoding: 'utf8' }).stdout);
+  const before = used();
+
+  const { people: [admin] } = await launch(t, url, 1);
+  await admin.page.goto('/login');
+  await admin.submit('Sign in', { 'User name': 'admin', Password: password });
+  await admin.page.goto('/admin/-/package-storage');
+  assert.deepEqual(await inspect(admin.page, 'package-storage'), []);
+  await admin.page.getByRole('link', { name: 'Purge deleted versions of purged' }).click();
+  await admin.sees('1 deleted version or tag');
+  assert.deepEqual(await inspect(admin.page, 'package-purge'), []);
+  await admin.page.getByRole('button', { name: 'Purge and free the space' }).click();
+  await until('the space', () => used() < before - 30);
+
+  await api('POST', '/packages/admin/generic/restored/-/deleted/1/restore');
+  const response = await fetch(address('restored', 1), { headers });
+  assert.equal(sha256(Buffer.from(await response.arrayBuffer())), sha256(content.restored));
+});
