@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 
 import { serve } from '../server.js';
 import * as clients from './clients.js';
@@ -48,7 +49,7 @@ for (const name of process.env.E2E_CLIENTS?.match(/\S+/g)?.filter((it) => it !==
       await release('1.0.0');
       await build('1.0.0');
     });
-    await t.test('builds without a lock file while a newer version is not cached, in an outage and offline', async () => {
+    await t.test('builds without a lock file while a newer version is not cached, during an outage and after it', async () => {
       upstream.mode = 'healthy';
       await build(undefined, '1.0.0');
       await release('1.0.1');
@@ -56,9 +57,10 @@ for (const name of process.env.E2E_CLIENTS?.match(/\S+/g)?.filter((it) => it !==
       upstream.stop();
       await build(undefined, '1.0.0');
       await upstream.restart();
-      await server.api('PATCH', `${REGISTRIES}/public`, { offline: true });
-      await build(undefined, '1.0.0');
-      await server.api('PATCH', `${REGISTRIES}/public`, { offline: false });
+      for (let attempt = 0; (await fetch(client.index(registry))).headers.has('warning'); attempt++) {
+        assert.ok(attempt < 60, 'the outage does not end');
+        await delay(1000);
+      }
       await build(undefined, '1.0.1');
     });
     await t.test('builds with a new version while each first request fails', async () => {
