@@ -26,8 +26,9 @@ for (const name of process.env.E2E_CLIENTS?.match(/\S+/g)?.filter((it) => it !==
     const server = await serve(t, { DEVFLOW_OUTBOUND__ALLOW: '127.0.0.1/32' });
     // The vendor comes first and lacks the library, so a build during its outage depends on a stored absence.
     const [vendor, upstream, signer] = [await startUpstream(t), await startUpstream(t), workspace(t)];
-    // Without this file, Cargo's remote reports that its address is wrong.
+    // Without these files, the remotes of Cargo and Helm report that their address is wrong.
     vendor.put('/config.json', JSON.stringify({ dl: vendor.url }));
+    vendor.put('/index.yaml', JSON.stringify({ apiVersion: 'v1', entries: {} }));
     const create = (fields) => server.api('POST', REGISTRIES, { type: client.type, visibility: 'public', ...fields });
     // Every index is revalidated, so that a fresh copy cannot hide the upstream's state.
     const remote = { kind: 'remote', max_age_seconds: 0, signing_key: await client.createKey?.(signer) };
