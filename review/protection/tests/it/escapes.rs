@@ -29,7 +29,7 @@ async fn required_checks_keep_a_branch_from_being_rewound() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_owner_cannot_leave_a_ruleset_by_changing_properties() {
     let (project, _) = start_site(TestForge::builder()).await;
-    let (site, forge) = (&project.forge, &project.forge.frontend().state().forge);
+    let forge = &project.forge.frontend().state().forge;
     let app = forge
         .repositories
         .find("acme", "app")
