@@ -50,7 +50,7 @@ for (const name of process.env.E2E_CLIENTS?.match(/\S+/g)?.filter((it) => it !==
       await release('1.0.0');
       await build('1.0.0');
     });
-    await t.test('builds without a lock file while a newer version is not cached, during an outage and after it', async () => {
+    await t.test('builds without a lock file while a newer version is not cached, in an outage and offline', async () => {
       upstream.mode = 'healthy';
       await build(undefined, '1.0.0');
       await release('1.0.1');
@@ -62,6 +62,9 @@ for (const name of process.env.E2E_CLIENTS?.match(/\S+/g)?.filter((it) => it !==
         assert.ok(attempt < 60, 'the outage does not end');
         await delay(1000);
       }
+      await server.api('PATCH', `${REGISTRIES}/public`, { offline: true });
+      await build(undefined, '1.0.0');
+      await server.api('PATCH', `${REGISTRIES}/public`, { offline: false });
       await build(undefined, '1.0.1');
     });
     await t.test('builds with a new version while each first request fails', async () => {

@@ -56,6 +56,7 @@ mod signing;
 mod snapshot;
 mod system_package;
 mod tagged;
+mod unlisted;
 mod unpublished;
 mod upload;
 mod upstream;

@@ -72,21 +72,21 @@ impl Read {
         let (limit, max_age) = (self.now().plus(RECENT_PERIOD), self.remote.max_age());
         match entry {
             Some(entry) if self.is_final(entry) => limit,
-            Some(entry) => limit.min(entry.checked.plus(max_age)),
-            None => limit.min(self.now().plus(max_age)),
+            Some(entry) if !self.remote.settings.offline => limit.min(entry.checked.plus(max_age)),
+            _ => limit.min(self.now().plus(max_age)),
         }
     }
 
     /// Whether an entry is never revalidated.
     fn is_final(&self, entry: &Cached) -> bool {
-        self.remote.settings.offline
-            || self.fetch.freshness == Freshness::Immutable
-                && (entry.removed.is_none() || self.fetch.keeps_removed)
+        self.fetch.freshness == Freshness::Immutable
+            && (entry.removed.is_none() || self.fetch.keeps_removed)
     }
 
     /// Whether an entry is served without asking the upstream.
     pub(crate) fn is_fresh(&self, entry: &Cached, mode: Mode) -> bool {
-        self.is_final(entry)
+        self.remote.settings.offline
+            || self.is_final(entry)
             || match mode {
                 Mode::Force(since) => entry.checked > since,
                 _ => self.now() < entry.checked.plus(self.remote.max_age()),
